@@ -18,6 +18,7 @@ var (
 )
 
 const (
+	ownName     = "must have your own name"
 	fanSilence  = "silence/fan"
 	silencedFan = `reason: FanFailed, expires: "2099-01-01T00:00:00Z"`
 	silenceSpec = silencedFan + ", nodeName: a, author: ann, comment: the slot is empty"
@@ -83,6 +84,18 @@ func testTechnicianPermissions(t *testing.T, c *cluster) {
 		expectForbidden(t, "a technician on call sends "+what, withBothRoles.patch(tc.name, tc.patch, dryRun), "")
 	}
 
+	const named = "{spec: {releaseRequests: 3}, metadata: {annotations: {released-by.fettle.dev/%d: %s}}}"
+	must.NoError(t, c.impersonate(t, maintenances, "on-call").patch("failed", "metadata: {annotations: {released-by.fettle.dev/2: on-call}}", nil))
+	for patch, want := range map[string]string{
+		fmt.Sprintf(named, 3, "technician"):                               "",
+		fmt.Sprintf(named, 3, "on-call"):                                  ownName,
+		fmt.Sprintf(named, 2, "technician"):                               onlyNote,
+		fmt.Sprintf(named, 2, "null"):                                     onlyNote,
+		"metadata: {annotations: {released-by.fettle.dev/3: technician}}": onlyNote,
+	} {
+		expectForbidden(t, "a technician sends "+patch, technician.patch("failed", patch, dryRun), want)
+	}
+
 	type rule struct{ Resources, Verbs []string }
 	var writes []string
 	for _, r := range decode[[]rule](t, c.get(t, "clusterrole/fettle-technician", "{.rules}")) {
@@ -128,7 +141,14 @@ func testRecordPermissions(t *testing.T, c *cluster) {
 			expectForbidden(t, user+" sends "+patch, r.patch("a", patch, dryRun), want)
 		}
 		expectForbidden(t, user+" releases a fault", r.patch("a", "metadata: {annotations: {fettle.dev/released-faults: x}}", dryRun), "")
+		for object, r := range map[string]*requester{"a": r, "authored": c.impersonate(t, maintenances, user)} {
+			const named = `metadata: {annotations: {released-by.fettle.dev/1: "%s"}}`
+			expectForbidden(t, user+" signs a release", r.patch(object, fmt.Sprintf(named, user), dryRun), "")
+			expectForbidden(t, user+" names another user", r.patch(object, fmt.Sprintf(named, "ann"), dryRun), ownName)
+		}
 	}
+	restored := "metadata: {annotations: {released-by.fettle.dev/1: ann, fettle.dev/record: x}}"
+	expectForbidden(t, "a restore returns a name", c.impersonate(t, maintenances, "restore").patch("authored", restored, dryRun), "")
 }
 
 // testSilencePermissions needs the bindings of the tests before it. The tests in deploy/daemonset cover the agent.

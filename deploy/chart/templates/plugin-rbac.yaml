@@ -66,6 +66,11 @@ spec:
     - name: changed
       expression: >-
         (variables.new.spec.map(k, k) + variables.old.spec.map(k, k)).filter(k, variables.new.spec[?k] != variables.old.spec[?k])
+    # released-by.fettle.dev checks the values.
+    - name: addedNames
+      expression: >-
+        variables.new.metadata.?annotations.orValue({}).filter(k,
+          k.startsWith('released-by.fettle.dev/') && size(variables.changed) > 0 && !variables.old.metadata.?annotations[?k].hasValue())
   validations:
     # released and cancelled together skip the verification.
     - expression: >-
@@ -86,9 +91,9 @@ spec:
     - expression: >-
         ['labels', 'finalizers', 'ownerReferences', 'generateName'].all(k, variables.new.metadata[?k] == variables.old.metadata[?k])
         && [variables.new, variables.old].all(m, m.metadata.?annotations.orValue({}).all(k,
-          k == 'fettle.dev/note' || variables.new.metadata.?annotations[?k] == variables.old.metadata.?annotations[?k]))
+          k == 'fettle.dev/note' || k in variables.addedNames || variables.new.metadata.?annotations[?k] == variables.old.metadata.?annotations[?k]))
       reason: Forbidden
-      message: you may change no metadata but the annotation fettle.dev/note; other changes require permission to update maintenances.fettle.dev
+      message: you may change no metadata but the annotation fettle.dev/note, and your name with a release; other changes require permission to update maintenances.fettle.dev
 ---
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding
@@ -97,6 +102,46 @@ metadata:
   labels: {{ include "fettle.labels" (list $) }}
 spec:
   policyName: release-only.fettle.dev
+  validationActions: [Deny]
+---
+# These annotations name the user of a release. A release needs none. A restore returns those of other users, together with the
+# Maintenance or its record.
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  name: released-by.fettle.dev
+  labels: {{ include "fettle.labels" (list $) }}
+spec:
+  failurePolicy: Fail
+  matchConstraints:
+    resourceRules:
+      - {apiGroups: [fettle.dev], apiVersions: ["*"], resources: [maintenances, hosts], operations: [CREATE, UPDATE]}
+  variables:
+    - name: annotations
+      expression: dyn(object).metadata.?annotations.orValue({})
+    - name: before
+      expression: "request.operation == 'CREATE' ? {} : dyn(oldObject).metadata.?annotations.orValue({})"
+    - name: foreign
+      expression: >-
+        variables.annotations.filter(k, k.startsWith('released-by.fettle.dev/')
+          && variables.annotations[?k] != variables.before[?k] && variables.annotations[k] != request.userInfo.username)
+    - name: restores
+      expression: request.operation == 'CREATE' || variables.annotations[?'fettle.dev/record'] != variables.before[?'fettle.dev/record']
+  validations:
+    - expression: >-
+        size(variables.foreign) == 0
+        || variables.restores && authorizer.group('fettle.dev').resource('noderecords').check('update').allowed()
+      reason: Forbidden
+      messageExpression: >-
+        'the annotation ' + variables.foreign[0] + ' must have your own name, ' + request.userInfo.username + '; correct it or leave it out'
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: released-by.fettle.dev
+  labels: {{ include "fettle.labels" (list $) }}
+spec:
+  policyName: released-by.fettle.dev
   validationActions: [Deny]
 ---
 # Roles for users of kubectl fettle. Nothing binds them; see docs/install/kubernetes.md.

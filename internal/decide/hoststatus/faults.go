@@ -2,6 +2,7 @@ package hoststatus
 
 import (
 	"encoding/json"
+	"maps"
 	"slices"
 	"strings"
 
@@ -65,7 +66,10 @@ func Releasable(host *fettlev1alpha1.Host) []fettlev1alpha1.HostFault {
 }
 
 // ReleasePatch returns the merge patch that releases the faults of a Host, or nil if it needs none. host may be nil.
-func ReleasePatch(host *fettlev1alpha1.Host) []byte {
+func ReleasePatch(host *fettlev1alpha1.Host) []byte { return ReleasePatchWith(host, nil) }
+
+// ReleasePatchWith is ReleasePatch with further annotations, whose values are strings or nil.
+func ReleasePatchWith(host *fettlev1alpha1.Host, more map[string]any) []byte {
 	var ids []string
 	listed := true
 	for _, f := range Releasable(host) {
@@ -75,7 +79,8 @@ func ReleasePatch(host *fettlev1alpha1.Host) []byte {
 	if listed {
 		return nil
 	}
-	annotations := map[string]string{fettlev1alpha1.ReleasedFaultsAnnotation: strings.Join(ids, ",")}
+	annotations := map[string]any{fettlev1alpha1.ReleasedFaultsAnnotation: strings.Join(ids, ",")}
+	maps.Copy(annotations, more)
 	patch, _ := json.Marshal(map[string]any{"metadata": map[string]any{"annotations": annotations}}) // strings always encode
 	return patch
 }

@@ -48,6 +48,9 @@ type Fault struct {
 	// End is absent while the fault is open.
 	End     time.Time               `json:"end,omitzero"`
 	EndedBy fettlev1alpha1.FaultEnd `json:"endedBy,omitempty"`
+	// ReleasedBy is the user who has released the fault, if that is known. EarlierReleasedBy is that of an earlier occurrence.
+	ReleasedBy        string `json:"releasedBy,omitempty"`
+	EarlierReleasedBy string `json:"earlierReleasedBy,omitempty"`
 	// UnknownSince is when the agent stopped reporting with the fault open. DurationSeconds ends there.
 	UnknownSince    time.Time `json:"unknownSince,omitzero"`
 	DurationSeconds int64     `json:"durationSeconds"`

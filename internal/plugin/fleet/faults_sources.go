@@ -80,6 +80,7 @@ func reportedFault(host *fettlev1alpha1.Host, entry fettlev1alpha1.HostFault) *F
 		Start: entry.Start.UTC(), End: timeOf(entry.End).UTC(), EndedBy: entry.EndedBy,
 	}
 	f.setCheck(builtin.CheckDuring(entry))
+	f.addReleasers(host, entry)
 	if entry.IsOpen() && !hoststatus.IsReporting(host) {
 		f.UnknownSince = agentFinding(host).Since.UTC()
 	}
@@ -172,6 +173,9 @@ func (n *nodeFaults) addRepairs() {
 			}
 			for _, same := range n.merge(f) {
 				same.Repair = &summary
+				if same.EndedBy == fettlev1alpha1.FaultReleased { // the controller has passed the release on
+					same.ReleasedBy = cmp.Or(same.ReleasedBy, summary.ReleasedBy)
+				}
 			}
 		}
 	}

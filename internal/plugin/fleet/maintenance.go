@@ -40,6 +40,8 @@ type Maintenance struct {
 	Note   string `json:"note,omitempty"`
 	// RequestedBy is a user, repairpolicy/NAME, or client/NAME with the field manager that created the Maintenance.
 	RequestedBy string `json:"requestedBy,omitempty"`
+	// ReleasedBy is the user of the latest release, if that has a name.
+	ReleasedBy string `json:"releasedBy,omitempty"`
 	// Steps are the actions in the order in which they are tried, without those that a relapse skips.
 	Steps    []fettlev1alpha1.StepAction `json:"steps"`
 	Attempts []fettlev1alpha1.Attempt    `json:"attempts,omitempty"`
@@ -82,7 +84,7 @@ func SummarizeMaintenance(m *fettlev1alpha1.Maintenance) Maintenance {
 		Name: m.Name, Node: m.Spec.NodeName, Phase: s.Phase, Open: IsOpen(m), Urgency: m.Spec.Urgency, Reason: m.Spec.Reason,
 		Note: m.Annotations[NoteAnnotation], Steps: Steps(&m.Spec), Attempts: s.Attempts, Result: s.Reason, Message: s.Message,
 		Created: m.CreationTimestamp.Time, Started: timeOf(s.StartTime), Ended: timeOf(s.EndTime), Released: timeOf(s.ReleaseTime),
-		RequestedBy: requester(m), Fault: maintenance.FaultOf(m), Recheck: s.Recheck, Closed: timeOf(s.CloseTime),
+		RequestedBy: requester(m), ReleasedBy: releaser(m), Fault: maintenance.FaultOf(m), Recheck: s.Recheck, Closed: timeOf(s.CloseTime),
 		FailedReleases: s.FailedReleases, ChangedParts: s.ChangedParts, ReleaseReason: s.ReleaseReason, EvictedPods: s.EvictedPods,
 	}
 	if r := m.Spec.Repair; r != nil {

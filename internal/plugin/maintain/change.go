@@ -39,7 +39,8 @@ type changeVerb struct {
 	// byName replaces pick and edit if the user has named each node or Maintenance. It may be nil.
 	byName *namedVerb
 	// review returns what the user must know about the nodes before confirming. It may be nil.
-	review func(ctx context.Context, s *session.Session, nodes []string, force bool) []string
+	// held are those of them that keep their remembered faults.
+	review func(ctx context.Context, s *session.Session, nodes, held []string, force bool) []string
 	// endsFaults is true if the command also applies to remembered faults.
 	endsFaults bool
 	// forceFlag is the name of the flag that skips the verification, if there is one.
@@ -64,7 +65,9 @@ fails stays in quarantine with the reason; fix it and repeat the command. --wait
 
 With or without a quarantine, it also ends the faults that the agent remembers across reboots, such as XidFatal. One
 that its check still finds stays open, so reboot the node first. Without a quarantine, the command then exits with 2.
-On a node that is only on hold, the first release ends the hold, and a second one the faults.`,
+On a node that is only on hold, the first release ends the hold, and a second one the faults.
+
+It warns if the part of such a fault has not changed. "history" names the user who has released a node.`,
 		example: `  kubectl fettle release gpu-17 --reason="DIMM replaced" --wait
   kubectl fettle release -l example.com/rack=r12
   kubectl fettle release gpu-17 --force --reason="tested by hand"`,
@@ -147,6 +150,8 @@ type change struct {
 	changeVerb
 	options
 	force bool
+	// user is the name for releases, or "".
+	user string
 }
 
 func (v changeVerb) command(s *session.Session) *cobra.Command {
@@ -206,12 +211,15 @@ func (ch *change) run(ctx context.Context, s *session.Session) error {
 	what := text.Join(", and ", ch.describeEdit(picked), faults.describe())
 	var despite []string
 	if ch.review != nil {
-		despite = ch.review(ctx, s, sets.List(sets.New(nodesOf(picked)...).Insert(faults.nodes()...)), ch.force)
+		despite = ch.review(ctx, s, sets.List(sets.New(nodesOf(picked)...).Insert(faults.nodes()...)), faults.held, ch.force)
 	}
 	if err := confirm(s, what, despite); err != nil {
 		return err
 	}
-	if err := faults.apply(ctx, t); err != nil {
+	if ch.endsFaults || ch.force {
+		ch.user = operate.CurrentUser(ctx, c)
+	}
+	if err := faults.apply(ctx, t, ch.user); err != nil {
 		return err
 	}
 	for _, m := range picked {
@@ -252,7 +260,7 @@ func (ch *change) apply(ctx context.Context, t *tracker, m *fettlev1alpha1.Maint
 		case ch.force:
 			e = forcedEdit(ch.done)
 		}
-		err := t.patch(ctx, m, m.ResourceVersion, e, ch.reason)
+		err := ch.patchWithName(ctx, t, m, e)
 		if !apierrors.IsConflict(err) {
 			return err
 		}

@@ -14,6 +14,7 @@ import (
 
 	"github.com/fettle-dev/fettle/internal/plugin/fleet"
 	"github.com/fettle-dev/fettle/internal/plugin/session"
+	"github.com/fettle-dev/fettle/internal/text"
 )
 
 // printFaults prints a table of faults. Unless the output is wide, an incident has one row.
@@ -117,7 +118,8 @@ func endOfIncident(members []*fleet.Fault) string {
 }
 
 func actionOf(f *fleet.Fault) string {
-	return strings.Join(actionsOf(f, "no new pods for "+humanSeconds(f.OutOfServiceSeconds)), "; ")
+	actions := strings.Join(actionsOf(f, "no new pods for "+humanSeconds(f.OutOfServiceSeconds)), "; ")
+	return actions + text.Prefixed("; back after a release by ", f.EarlierReleasedBy) + text.Prefixed("; released by ", f.ReleasedBy)
 }
 
 // actionOfIncident lists the most common actions, with the number of nodes unless it applies to all.

@@ -32,6 +32,7 @@ expire, usually after an hour.
 
 The column BY has the user who ran "reboot" or "hold", or the RepairPolicy. Otherwise it has the client that wrote the
 object, such as client/helm. Clients report these names; for proof, use the API server's audit log.
+RELEASED-BY has the user of the latest release, which the API server has checked. A fault has that under ACTION.
 
 Without a node, it summarizes the fleet: faults by reason, time out of service, and nodes with more than one fault. A
 node is out of service while it takes no new pods: it is cordoned, not Ready, or tainted for a problem. Each second
@@ -106,6 +107,8 @@ func showHistory(ctx context.Context, s *session.Session, node string, period *s
 type historyRow struct {
 	at    time.Time
 	cells []any
+	// releasedBy follows the cells that the output has.
+	releasedBy string
 }
 
 func printHistory(s *session.Session, node string, history fleet.NodeHistory, now time.Time) {
@@ -121,10 +124,12 @@ func printHistory(s *session.Session, node string, history fleet.NodeHistory, no
 		return
 	}
 	slices.SortStableFunc(rows, func(a, b historyRow) int { return a.at.Compare(b.at) })
-	table := session.NewColumns(wide(s, []string{"NAME", "AGE", "TOOK", "STATE", "SOURCE", "BY", "STEPS", "REASON"}, "MESSAGE")...)
+	columns := wide(s, []string{"NAME", "AGE", "TOOK", "STATE", "SOURCE", "BY", "STEPS", "REASON"}, "MESSAGE")
+	table := session.NewColumns(append(columns, "RELEASED-BY")...)
 	for _, row := range rows {
-		table.Add(row.cells...)
+		table.Add(append(row.cells[:len(columns)], row.releasedBy)...)
 	}
+	table.DropIfEmpty("RELEASED-BY")
 	s.FitColumns(table)
 }
 
@@ -167,7 +172,7 @@ func maintenanceRow(s *session.Session, m *fleet.Maintenance, now time.Time) his
 		}
 	}
 	message := strings.TrimSuffix(strings.Join(append(messages, m.Detail()), "; "), "; ")
-	return historyRow{m.Created, []any{m.Name, fleet.Age(m.Created, now), m.Took(now), m.State(), m.Source(), m.RequestedBy, strings.Join(attempts, ", "), reasonOf(s, m), message}}
+	return historyRow{m.Created, []any{m.Name, fleet.Age(m.Created, now), m.Took(now), m.State(), m.Source(), m.RequestedBy, strings.Join(attempts, ", "), reasonOf(s, m), message}, m.ReleasedBy}
 }
 
 func rolloutRow(in *fleet.Interruption, now time.Time) historyRow {
@@ -176,5 +181,5 @@ func rolloutRow(in *fleet.Interruption, now time.Time) historyRow {
 		took = fleet.Age(in.Started, cmp.Or(in.Ended, now))
 	}
 	step := in.Type + text.Prefixed(": ", strings.ReplaceAll(string(in.State), "_", " "))
-	return historyRow{in.Started, []any{"nodewright/" + in.NodeWright, fleet.Age(in.Started, now), took, in.Phase, "rollout", in.RequestedBy, step, in.Packages, in.Message}}
+	return historyRow{in.Started, []any{"nodewright/" + in.NodeWright, fleet.Age(in.Started, now), took, in.Phase, "rollout", in.RequestedBy, step, in.Packages, in.Message}, ""}
 }

@@ -2,8 +2,12 @@ package maintain
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
+	"slices"
 	"strings"
+
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/plugin/fleet"
@@ -45,9 +49,36 @@ func cancelEdit(m *fettlev1alpha1.Maintenance) edit {
 	return edit{spec: map[string]any{"cancelled": true}, result: "cancelled"}
 }
 
-// reviewRelease warns of parts that have failed elsewhere, and returns a sentence for each node that still has a fault. The
-// controller verifies the nodes, so an error does not stop the release.
-func reviewRelease(ctx context.Context, s *session.Session, nodes []string, force bool) (faulty []string) {
+// patchWithName applies an edit, and names the user if it is a new release. The admission policy of 0.5.0 rejects the name from a
+// technician, so it then sends the release without one.
+func (ch *change) patchWithName(ctx context.Context, t *tracker, m *fettlev1alpha1.Maintenance, e edit) error {
+	spec, err := json.Marshal(e.spec)
+	after := m.Spec.DeepCopy()
+	if err == nil {
+		err = json.Unmarshal(spec, after)
+	}
+	if err != nil {
+		return err
+	}
+	key := fleet.ReleaseKey(after)
+	if ch.user == "" || key == fleet.ReleaseKey(&m.Spec) {
+		return t.patch(ctx, m, m.ResourceVersion, e, ch.reason)
+	}
+	named := e
+	named.annotations = map[string]string{key: ch.user}
+	if err := t.patch(ctx, m, m.ResourceVersion, named, ch.reason); !apierrors.IsForbidden(err) {
+		return err
+	}
+	if err := t.patch(ctx, m, m.ResourceVersion, e, ch.reason); err != nil {
+		return err
+	}
+	t.s.Warnf("the history of node %s will not have your name, because an admission policy rejects it; that of 0.5.0 does", m.Spec.NodeName)
+	return nil
+}
+
+// reviewRelease warns of parts that have failed elsewhere, and returns a sentence for each node that still has a fault or its
+// part. The controller verifies the nodes, so an error does not stop the release.
+func reviewRelease(ctx context.Context, s *session.Session, nodes, held []string, force bool) (faulty []string) {
 	o, err := loadFaults(ctx, s, nodes...)
 	if err != nil {
 		s.Warnf("cannot check whether a fault is still there: %s", s.Explain(ctx, err))
@@ -62,12 +93,19 @@ func reviewRelease(ctx context.Context, s *session.Session, nodes []string, forc
 		if force {
 			next = o.NextRepair(node, s.Hints())
 		}
+		var facts []string
+		if unchanged := o.UnchangedParts(node); len(unchanged) > 0 && !slices.Contains(held, node) {
+			facts = append(facts, fmt.Sprintf("on node %s, %s; a reboot only hides that fault, so it can return", node, strings.Join(unchanged, ", and ")))
+		}
 		if faults != "" || next != "" {
-			faulty = append(faulty, fmt.Sprintf("node %s still has a fault%s%s", node, text.Prefixed(": ", faults), text.Prefixed(". ", next)))
+			facts = append(facts, fmt.Sprintf("node %s still has a fault%s%s", node, text.Prefixed(": ", faults), text.Prefixed(". ", next)))
+		}
+		if len(facts) > 0 {
+			faulty = append(faulty, strings.Join(facts, "; "))
 		}
 	}
 	if more := len(faulty) - maxNames; more > 0 {
-		return append(faulty[:maxNames], "a fault is also still on "+fleet.Count(more, "other node"))
+		return append(faulty[:maxNames], "a fault or its part is also still on "+fleet.Count(more, "other node"))
 	}
 	return faulty
 }

@@ -101,12 +101,12 @@ func (r *faultRelease) describe() string {
 }
 
 // apply requests the end of the faults that the user has confirmed.
-func (r *faultRelease) apply(ctx context.Context, t *tracker) error {
+func (r *faultRelease) apply(ctx context.Context, t *tracker, user string) error {
 	for _, node := range r.held {
 		t.s.Warnf("this ends only the hold of node %s, which also has a remembered fault; if that is repaired, also run: %s", node, t.s.Hints().Plugin("release", node))
 	}
 	for _, host := range r.hosts {
-		if patch := hoststatus.ReleasePatch(host); patch != nil {
+		if patch := hoststatus.ReleasePatchWith(host, fleet.FaultReleaseNames(host, user)); patch != nil {
 			err := t.writer().Patch(ctx, host.DeepCopy(), client.RawPatch(types.MergePatchType, patch), operate.FieldOwner)
 			if apierrors.IsForbidden(err) {
 				t.s.Warnf("node %s has no quarantine, so its faults would end without verification; the role fettle-on-call allows that", host.Name)
