@@ -76,6 +76,8 @@ func (c *cluster) script() []step {
 		c.waitStep("the budget", c.budgetIsFree),
 		say("All nodes are back in service."),
 		c.show("kubectl fettle status --wait"),
+		say("The history shows what the faults and the bad rollout have cost."),
+		c.show("kubectl fettle history --since 7d"),
 	}
 }
 

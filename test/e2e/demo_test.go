@@ -24,7 +24,11 @@ func TestDemo(t *testing.T) {
 			"Simulated:", "48 of 48 take pods", "Automatic, 0 of 48 nodes faulty",
 			"reboot: Succeeded", "default/train-gpu-b5", "$ kubectl fettle ticket gpu-b5",
 			"Node gpu-b5 is in service", "SIM-1311   SIM-9001", "gpu-driver is halted", "DriverNotLoaded", "rolled back to revision 1",
-			"16 of 16 nodes complete", "48 of 48 take pods", "Nothing needs a person")
+			"16 of 16 nodes complete", "48 of 48 take pods", "Nothing needs a person",
+			"$ kubectl fettle history --since 7d", "The records go back to", "GPU hours lost:", "BAD-ROLLOUT", "gpu-driver 1.1.0   4 ", "RDMA card SIM-1311")
+		if _, history, _ := strings.Cut(out, "history --since 7d"); regexp.MustCompile(`REPEAT-OFFENDER|DriverNotLoaded|WorkFailed`).MatchString(history) {
+			t.Errorf("the history blames the victims of the rollout:\n%s", history)
+		}
 		assertServes(t, regexp.MustCompile(`http://127\S+`).FindString(out))
 
 		export := regexp.MustCompile(`export KUBECONFIG=.*`).FindString(out)

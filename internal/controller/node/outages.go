@@ -49,6 +49,7 @@ type outageInput struct {
 	host     *fettlev1alpha1.Host
 	rules    *taints.Rules
 	settings nodemeta.Settings
+	work     []nodemeta.NodeWright
 	// isNew is true if the node has just joined, so that the absence of taints means nothing yet.
 	isNew bool
 	now   time.Time
@@ -64,7 +65,7 @@ func (o *Outages) addToChange(change nodewriter.Change, node *corev1.Node, in ou
 	if value := service.FirstServed(in.now); value != "" {
 		change = change.WithAnnotation(nodemeta.FirstServedAnnotation, &value)
 	}
-	if value := n.Log.Record(n.Why(in.now), gpus, in.now); value != "" {
+	if value := n.Log.Record(n.Why(in.now), capacity.FailedWork(in.work), gpus, in.now); value != "" {
 		change = change.WithAnnotation(capacity.LogAnnotation, &value)
 	}
 	return change

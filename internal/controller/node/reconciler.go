@@ -171,7 +171,7 @@ func (n *Reconciler) write(ctx context.Context, node *corev1.Node, host *fettlev
 		work = n.Work.decide(node, want, decision)
 		change := n.addStartupFailure(mergeChanges(decision, work), node, host, rules, want)
 		change = addRack(change, node, rackKey)
-		return n.Outages.addToChange(change, node, outageInput{host: host, rules: rules, settings: n.Work.Settings, isNew: isNew, now: observed.Now})
+		return n.Outages.addToChange(change, node, outageInput{host: host, rules: rules, work: want.NodeWrights, settings: n.Work.Settings, isNew: isNew, now: observed.Now})
 	})
 	if written.UID != "" { // a failed read returns only the name
 		again = n.Outages.observe(written, outageInput{host: host, rules: rules, isNew: isNew, now: time.Now()})

@@ -33,17 +33,21 @@ func parse[T any](t *testing.T, documents ...string) *T {
 func TestWhy(t *testing.T) {
 	type texts = []string
 	const (
-		healthy = `status: {conditions: [{type: Ready, status: "True"}, {type: fettle.dev/GPUReady, status: "True"}]}`
-		taint   = `{metadata: {annotations: {fettle.dev/taints: '[{"key":"a.io/gpu","effect":"NoSchedule","rules":["r"]}]'}}, spec: {taints: [{key: a.io/gpu, effect: NoSchedule}]}}`
-		broken  = `status: {conditions: [{}, {status: "False", reason: GPULost}]}`
-		silent  = `status: {conditions: [{}, {status: Unknown, reason: AgentSilent}]}`
-		down    = `status: {conditions: [{status: Unknown}, {}]}`
-		cordon  = `spec: {unschedulable: true}`
-		rollout = `metadata: {annotations: {nodewright.nvidia.com/cordon_w: "true"}}`
-		named   = `metadata: {annotations: {fettle.dev/maintenance: m}}`
-		hold    = `maintenances: [{metadata: {name: m}, spec: {steps: [{hold: {}}]}}]`
-		repair  = `maintenances: [{metadata: {name: m}, status: {trigger: {reason: XidFatal}}}]`
-		young   = `metadata: {creationTimestamp: "2026-01-01T11:50:00Z"}`
+		healthy  = `status: {conditions: [{type: Ready, status: "True"}, {type: fettle.dev/GPUReady, status: "True"}]}`
+		taint    = `{metadata: {annotations: {fettle.dev/taints: '[{"key":"a.io/gpu","effect":"NoSchedule","rules":["r"]}]'}}, spec: {taints: [{key: a.io/gpu, effect: NoSchedule}]}}`
+		broken   = `status: {conditions: [{}, {status: "False", reason: GPULost}]}`
+		silent   = `status: {conditions: [{}, {status: Unknown, reason: AgentSilent}]}`
+		down     = `status: {conditions: [{status: Unknown}, {}]}`
+		cordon   = `spec: {unschedulable: true}`
+		rollout  = `metadata: {annotations: {nodewright.nvidia.com/cordon_w: "true"}}`
+		named    = `metadata: {annotations: {fettle.dev/maintenance: m}}`
+		hold     = `maintenances: [{metadata: {name: m}, spec: {steps: [{hold: {}}]}}]`
+		repair   = `maintenances: [{metadata: {name: m}, status: {trigger: {reason: XidFatal}}}]`
+		unloaded = `status: {conditions: [{}, {status: "False", reason: DriverNotLoaded}]}`
+		working  = `metadata: {labels: {nodewright.nvidia.com/status: in_progress}}`
+		failed   = `status: {conditions: [{}, {}, {type: nodewright.nvidia.com/w/Erroring, status: "True", lastTransitionTime: "2026-01-01T11:58:00Z"}]}`
+		longAgo  = `status: {conditions: [{}, {}, {lastTransitionTime: "2026-01-01T08:00:00Z"}]}`
+		young    = `metadata: {creationTimestamp: "2026-01-01T11:50:00Z"}`
 	)
 	rule, err := taints.Compile(parse[readinessv1alpha1.NodeReadinessRule](t,
 		`{metadata: {uid: r}, spec: {conditions: [{type: fettle.dev/GPUReady, requiredStatus: "True"}], taint: {key: a.io/gpu, effect: NoSchedule}}}`))
@@ -55,24 +59,31 @@ func TestWhy(t *testing.T) {
 		changes        texts
 		previous, want Why
 	}{
-		"fault without a taint":       {changes: texts{broken, repair}},
-		"reserved node":               {changes: texts{`spec: {taints: [{key: nvidia.com/gpu, effect: NoSchedule}]}`}},
-		"soft taint":                  {changes: texts{`spec: {taints: [{key: readiness.k8s.io/a, effect: PreferNoSchedule}]}`}},
-		"taint":                       {changes: texts{broken, taint}, want: lost},
-		"malformed reason":            {changes: texts{broken, taint, `status: {conditions: [{}, {reason: "a b"}]}`}, want: Why{Fault, "fettle.dev/GPUReady"}},
-		"faulty node is switched off": {texts{silent, down, taint}, lost, lost},
-		"faulty node is held":         {texts{broken, taint, cordon, named, hold}, lost, lost},
-		"hold outlasts the fault":     {texts{cordon, named, hold}, lost, Why{Request, "hold"}},
-		"reboot by a rollout":         {texts{cordon, rollout, down, silent, taint}, Updating, Updating},
-		"taint outlasts a rollout":    {texts{taint}, Updating, Updating},
-		"fault outlasts a rollout":    {texts{taint, broken}, Updating, lost},
-		"repair during a rollout":     {texts{cordon, rollout, named, repair}, Updating, Why{Fault, "XidFatal"}},
-		"repair of a condition":       {changes: texts{cordon, named, repair, `maintenances: [{status: {trigger: {condition: Deadlock}}}]`}, want: Why{Fault, "Deadlock"}},
-		"Maintenance is not read yet": {texts{cordon, named}, lost, lost},
-		"silent node is down":         {texts{silent, taint, down}, agentSilent, NotReady},
-		"cordon by a person":          {changes: texts{cordon}, want: cordoned},
-		"new node":                    {changes: texts{young, down}, want: joining},
-		"new node that has served":    {changes: texts{young, down, `served: true`}, want: NotReady},
+		"fault without a taint":          {changes: texts{broken, repair}},
+		"reserved node":                  {changes: texts{`spec: {taints: [{key: nvidia.com/gpu, effect: NoSchedule}]}`}},
+		"soft taint":                     {changes: texts{`spec: {taints: [{key: readiness.k8s.io/a, effect: PreferNoSchedule}]}`}},
+		"taint":                          {changes: texts{broken, taint}, want: lost},
+		"malformed reason":               {changes: texts{broken, taint, `status: {conditions: [{}, {reason: "a b"}]}`}, want: Why{Fault, "fettle.dev/GPUReady"}},
+		"faulty node is switched off":    {texts{silent, down, taint}, lost, lost},
+		"faulty node is held":            {texts{broken, taint, cordon, named, hold}, lost, lost},
+		"hold outlasts the fault":        {texts{cordon, named, hold}, lost, Why{Request, "hold"}},
+		"reboot by a rollout":            {texts{cordon, rollout, down, silent, taint}, Updating, Updating},
+		"taint outlasts a rollout":       {texts{taint}, Updating, Updating},
+		"fault outlasts a rollout":       {texts{taint, broken}, Updating, lost},
+		"failed rollout":                 {texts{cordon, rollout, taint, unloaded, failed}, Updating, RolloutFailed},
+		"rollout fails on a faulty node": {texts{cordon, rollout, taint, broken, failed}, lost, lost},
+		"work without a cordon":          {changes: texts{working, taint, unloaded}, want: Updating},
+		"that work fails":                {texts{taint, unloaded, failed, longAgo}, Updating, RolloutFailed},
+		"taint follows failed work":      {changes: texts{taint, unloaded, failed}, want: RolloutFailed},
+		"fault long after failed work":   {changes: texts{taint, unloaded, failed, longAgo}, want: Why{Fault, "DriverNotLoaded"}},
+		"GPU breaks during work":         {changes: texts{working, taint, broken}, want: lost},
+		"repair during a rollout":        {texts{cordon, rollout, named, repair}, Updating, Why{Fault, "XidFatal"}},
+		"repair of a condition":          {changes: texts{cordon, named, repair, `maintenances: [{status: {trigger: {condition: Deadlock}}}]`}, want: Why{Fault, "Deadlock"}},
+		"Maintenance is not read yet":    {texts{cordon, named}, lost, lost},
+		"silent node is down":            {texts{silent, taint, down}, agentSilent, NotReady},
+		"cordon by a person":             {changes: texts{cordon}, want: cordoned},
+		"new node":                       {changes: texts{young, down}, want: joining},
+		"new node that has served":       {changes: texts{young, down, `served: true`}, want: NotReady},
 	} {
 		n := parse[Node](t, append(texts{healthy}, test.changes...)...)
 		n.Rules = taints.NewRules(rule)
@@ -114,19 +125,19 @@ func readValue(value string) Log {
 func TestLogDropsItsOldestEntries(t *testing.T) {
 	var l Log
 	for i := range 100 {
-		l = readValue(l.Record(Why{Fault, fmt.Sprint("CNIConfigInvalid", i)}, 8, now.Add(time.Duration(i)*time.Minute)))
+		l = readValue(l.Record(Why{Fault, fmt.Sprint("CNIConfigInvalid", i)}, "", 8, now.Add(time.Duration(i)*time.Minute)))
 	}
 	if len(l.Entries) < 20 || l.LostUntil != l.Entries[0].From {
 		t.Fatalf("got %+v", l)
 	}
-	if l = readValue(l.Record(Why{}, 8, now.Add(2*MaxAge))); len(l.Entries) != 1 {
+	if l = readValue(l.Record(Why{}, "", 8, now.Add(2*MaxAge))); len(l.Entries) != 1 {
 		t.Errorf("old entries were kept: %+v", l)
 	}
 }
 
 func TestDeadNodeIsOneOutage(t *testing.T) {
 	l := readValue(`{"entries":[{"from":5,"cause":"fault","reason":"AgentSilent"}]}`)
-	if got := readValue(l.Record(NotReady, 0, now)).Entries; !slices.Equal(got, []Entry{{From: 5, Why: NotReady}}) {
+	if got := readValue(l.Record(NotReady, "", 0, now)).Entries; !slices.Equal(got, []Entry{{From: 5, Why: NotReady}}) {
 		t.Errorf("got %v", got)
 	}
 }
@@ -137,7 +148,7 @@ func FuzzLogRecordsAfterAnyValue(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, value string) {
 		for _, why := range []Why{NotReady, {}, Updating} {
-			if next := readValue(value).Record(why, 8, now); next != "" {
+			if next := readValue(value).Record(why, "", 8, now); next != "" {
 				value = next
 			}
 			if got := readValue(value).Current(); got != why {

@@ -7,7 +7,10 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
+	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/decide/maintenance"
+	"github.com/fettle-dev/fettle/internal/decide/nodemeta"
+	"github.com/fettle-dev/fettle/internal/text"
 )
 
 const (
@@ -35,6 +38,21 @@ type Entry struct {
 	// To is 0 while the outage lasts.
 	To int64 `json:"to,omitempty"`
 	Why
+	// Work names the NodeWright and its version, for RolloutFailed. Controllers up to 0.5.0 drop it.
+	Work string `json:"work,omitempty"`
+}
+
+// maxWork limits the length of Entry.Work, so that one name cannot push many entries out of the log.
+const maxWork = 80
+
+// FailedWork returns the value for Entry.Work, given the NodeWrights of a node.
+func FailedWork(all []nodemeta.NodeWright) string {
+	for i := range all {
+		if w := &all[i]; w.Status == nodewrightv1alpha1.StatusErroring {
+			return text.Truncate(text.Join(" ", w.Name, w.Version), maxWork)
+		}
+	}
+	return ""
 }
 
 // ReadLog returns the log of a node. A malformed one has lost all entries until now.
@@ -80,13 +98,16 @@ func (l Log) previous(now time.Time) Why {
 }
 
 // Record returns the annotation for a node's present state, or "" if it needs no change. A startup is not recorded, because that
-// would add writes for every new node.
-func (l Log) Record(why Why, gpus int, now time.Time) string {
+// would add writes for every new node. failedWork is the result of FailedWork.
+func (l Log) Record(why Why, failedWork string, gpus int, now time.Time) string {
 	if why == l.Current() || why.Cause == Startup {
 		return ""
 	}
 	l.GPUs = gpus
 	l.Entries = slices.DeleteFunc(l.entriesWith(why, now.Unix()), func(e Entry) bool { return e.To != 0 && e.To < now.Add(-MaxAge).Unix() })
+	if why == RolloutFailed {
+		l.Entries[len(l.Entries)-1].Work = failedWork
+	}
 	for {
 		encoded, _ := json.Marshal(l) // it has only strings and numbers
 		if len(encoded) <= MaxLog {
@@ -108,7 +129,7 @@ func (l Log) entriesWith(why Why, at int64) []Entry {
 		switch {
 		case last.To != 0:
 		case isOut && provisional:
-			last.Why = why
+			*last = Entry{From: last.From, Why: why}
 			return entries
 		default:
 			last.To = at

@@ -14,8 +14,10 @@ import (
 	"github.com/fettle-dev/fettle/internal/decide/maintenance"
 	"github.com/fettle-dev/fettle/internal/decide/nodemeta"
 	"github.com/fettle-dev/fettle/internal/decide/racks"
+	"github.com/fettle-dev/fettle/internal/decide/spread"
 	"github.com/fettle-dev/fettle/internal/decide/taints"
 	"github.com/fettle-dev/fettle/internal/decide/view"
+	"github.com/fettle-dev/fettle/internal/reasons/builtin"
 )
 
 // Cause is the kind of event that has taken a node out of service.
@@ -46,6 +48,10 @@ const ReasonOther = "Other"
 var (
 	// Updating is the work of a rollout.
 	Updating = Why{Rollout, "WorkInProgress"}
+	// RolloutFailed is a node on which the work of a rollout has failed.
+	RolloutFailed = Why{Rollout, "WorkFailed"}
+	// WorkFailed is a node on which a requested Maintenance has failed. Up to 0.5.0, it was also recorded for RolloutFailed.
+	WorkFailed = Why{Fault, "WorkFailed"}
 	// unknownMaintenance is the cordon of a Maintenance that is missing or not read yet.
 	unknownMaintenance = Why{Request, ReasonOther}
 	// NotReady is a node whose kubelet is not Ready.
@@ -53,7 +59,6 @@ var (
 
 	agentSilent     = Why{Fault, fettlev1alpha1.ReasonAgentSilent}
 	ruleNotMet      = Why{Fault, "RuleNotMet"}
-	workFailed      = Why{Fault, "WorkFailed"}
 	runtimeRequired = Why{Rollout, "RuntimeRequired"}
 	cordoned        = Why{External, "Cordoned"}
 	tainted         = Why{External, "Tainted"}
@@ -63,7 +68,7 @@ var (
 // IsFixed reports whether the reason is from a short list, so that no node can have chosen it.
 func (w Why) IsFixed() bool {
 	switch w {
-	case NotReady, agentSilent, ruleNotMet, workFailed, Updating, runtimeRequired, cordoned, tainted, joining:
+	case NotReady, agentSilent, ruleNotMet, WorkFailed, Updating, RolloutFailed, runtimeRequired, cordoned, tainted, joining:
 		return true
 	}
 	return w.Reason == ReasonOther || w.Cause == Request && maintenance.StepCordons(fettlev1alpha1.StepAction(w.Reason))
@@ -132,7 +137,26 @@ func (n Node) Why(now time.Time) Why {
 	if hidesFault || slices.Contains(all, previous) {
 		return previous
 	}
+	if all[0].Cause == Fault && !all[0].OfHardware() && previous.Cause != Fault {
+		return cmp.Or(n.whyAtWork(previous, now), all[0])
+	}
 	return all[0]
+}
+
+// OfHardware reports whether the reason names a part that is broken or needs service.
+func (w Why) OfHardware() bool { return builtin.Reason(w.Reason).Class.OfHardware() }
+
+// whyAtWork returns the rollout that explains a new fault, if any. Packages without an interrupt can break a node that has no cordon.
+func (n Node) whyAtWork(previous Why, now time.Time) Why {
+	for _, since := range nodemeta.Failures(n.Node) {
+		if previous.Cause == Rollout || now.Sub(since) <= spread.SameTime {
+			return RolloutFailed
+		}
+	}
+	if n.Labels[nodewrightv1alpha1.StatusLabel] == string(nodewrightv1alpha1.StatusInProgress) {
+		return Updating
+	}
+	return Why{}
 }
 
 func (n Node) whyCordoned(previous Why) Why {
@@ -151,7 +175,8 @@ func (n Node) whyCordoned(previous Why) Why {
 	}
 	nodeWrights, _ := nodemeta.OwnCordon(n.Node)
 	hasFailed := func(nodeWright string) bool {
-		return n.Annotations[nodewrightv1alpha1.StatusKey(nodeWright)] == string(nodewrightv1alpha1.StatusErroring)
+		_, failed := nodemeta.Failures(n.Node)[nodeWright]
+		return failed || n.Annotations[nodewrightv1alpha1.StatusKey(nodeWright)] == string(nodewrightv1alpha1.StatusErroring)
 	}
 	switch {
 	case named.Cause == Fault:
@@ -163,7 +188,7 @@ func (n Node) whyCordoned(previous Why) Why {
 	case name != "":
 		return cmp.Or(named, previous, unknownMaintenance)
 	case slices.ContainsFunc(nodeWrights, hasFailed):
-		return workFailed
+		return RolloutFailed
 	case len(nodeWrights) > 0, racks.ReasonOf(n.Node).NodeWright() != "":
 		return Updating
 	case racks.ReasonOf(n.Node) == racks.InProgress:
@@ -184,7 +209,7 @@ func OfMaintenance(m *fettlev1alpha1.Maintenance) Why {
 	case m.Spec.Repair != nil:
 		return fault(m.Spec.Repair.Policy + "/" + m.Spec.Repair.Rule)
 	case m.Status.Phase == fettlev1alpha1.MaintenanceQuarantined && len(m.Status.Attempts) > 0 && action != fettlev1alpha1.StepQuarantine:
-		return workFailed
+		return WorkFailed
 	}
 	return Why{Request, string(action)}
 }

@@ -41,6 +41,8 @@ type Desired struct {
 // NodeWright is the state of one NodeWright on the node.
 type NodeWright struct {
 	Name string
+	// Version is that of the wanted package, if there is only one.
+	Version string
 	// Acknowledged is true once the agent has seen the latest admission. Progress is not published before that, because
 	// the agent requests its cordon at the same time and both then need only one write.
 	Acknowledged bool

@@ -8,6 +8,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	corev1 "k8s.io/api/core/v1"
 
@@ -185,7 +186,21 @@ func notReady(nodeWright string) string {
 }
 
 func erroring(nodeWright string) string {
-	return nodewrightv1alpha1.Prefix + nodeWright + "/Erroring"
+	return nodewrightv1alpha1.Prefix + nodeWright + erroringSuffix
+}
+
+const erroringSuffix = "/Erroring"
+
+// Failures returns since when the work of each NodeWright has failed on a node.
+func Failures(node *corev1.Node) map[string]time.Time {
+	all := map[string]time.Time{}
+	for _, c := range node.Status.Conditions {
+		name, isErroring := strings.CutSuffix(string(c.Type), erroringSuffix)
+		if name, ours := strings.CutPrefix(name, nodewrightv1alpha1.Prefix); ours && isErroring && c.Status == corev1.ConditionTrue {
+			all[name] = c.LastTransitionTime.Time
+		}
+	}
+	return all
 }
 
 // conditionsByStatus holds the node conditions for each published status.

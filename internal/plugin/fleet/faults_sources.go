@@ -146,7 +146,8 @@ var notReadyMatches = []fettlev1alpha1.FaultMatch{
 func (n *nodeFaults) addConditions() {
 	when := n.rules.conditionsFor(n.node)
 	why := capacity.Node{Node: n.node, Rules: n.rules.readiness, Maintenances: n.history, Log: capacity.ReadLog(n.node, n.Now)}.Why(n.Now)
-	if why.Cause == capacity.Fault && n.maintenanceWork(n.node, n.history).Work == "" {
+	isFaulty := why.Cause == capacity.Fault || why == capacity.RolloutFailed
+	if isFaulty && n.maintenanceWork(n.node, n.history).Work == "" {
 		when = append(when, notReadyMatches...)
 	}
 	for _, match := range (maintenance.Health{Node: n.node}).Matches(when) {

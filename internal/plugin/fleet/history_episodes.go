@@ -2,7 +2,9 @@ package fleet
 
 import (
 	"cmp"
+	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
@@ -10,6 +12,7 @@ import (
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/decide/capacity"
 	"github.com/fettle-dev/fettle/internal/decide/maintenance"
+	"github.com/fettle-dev/fettle/internal/decide/spread"
 	"github.com/fettle-dev/fettle/internal/decide/taints"
 )
 
@@ -24,27 +27,69 @@ type episode struct {
 	logged bool
 	// lasts is true if the node is out of service now, even if out is unknown.
 	lasts bool
-	// seconds is the episode's share of the node's time out of service in the period.
-	seconds int64
-	// repeats is how often the agent has seen the fault earlier in the period, and unlisted how many of those have no episode.
-	repeats, unlisted int
+	// shares are the episode's parts of the node's time out of service in the period. gpus is the number of the node's GPUs.
+	shares []span
+	gpus   int
+	// repeats is how often the agent has seen the fault earlier in the period. count is 1 plus those of them that have no episode.
+	repeats, count int
+	// first is when the first of the repeats began.
+	first time.Time
+	// parts are the faulty parts. isEcho is true for a fault that only reports the failure of an earlier episode again.
+	parts  []faultyPart
+	isEcho bool
+	// work names the NodeWright of a rollout. harmed is when that broke the node, or zero.
+	work   string
+	harmed time.Time
+}
+
+// span is a time in Unix seconds.
+type span struct{ from, to int64 }
+
+func (e *episode) seconds() (sum int64) {
+	for _, s := range e.shares {
+		sum += s.to - s.from
+	}
+	return sum
 }
 
 // episodes returns what has happened since a time. Several objects can describe one episode, but it appears once, and so does each second.
 func (o *Objects) episodes(from time.Time) (all []episode) {
 	byNode := map[string][]episode{}
+	history := History(o.Maintenances)
 	for _, e := range slices.Concat(o.loggedEpisodes(), o.maintenanceEpisodes(), o.rolloutEpisodes(), o.currentEpisodes(), o.recordedEpisodes(from)) {
-		if e.ended.After(from) {
-			byNode[e.node] = append(byNode[e.node], e)
-		}
+		byNode[e.node] = append(byNode[e.node], asRollout(e, history[e.node]))
 	}
 	nodes := index(o.Nodes)
+	hosts := index(o.Hosts)
 	coverage := o.coverage()
 	for name, episodes := range byNode {
 		shareTime(episodes, from.Unix(), o.loggedFrom(nodes[name], coverage), o.Now.Unix())
-		all = append(all, countUnlisted(joinRepeated(episodes))...)
+		byNode[name] = joinRepeated(episodes)
+	}
+	blameRollouts(byNode)
+	for _, name := range slices.Sorted(maps.Keys(byNode)) {
+		gpus := o.gpusOf(nodes[name], hosts[name], history[name])
+		inPeriod := slices.DeleteFunc(joinRepeated(byNode[name]), func(e episode) bool { return !e.ended.After(from) })
+		for _, e := range markEchoes(countUnlisted(inPeriod)) {
+			e.gpus = gpus
+			all = append(all, e)
+		}
 	}
 	return all
+}
+
+// gpusOf returns how many GPUs an outage costs. node and host may be nil.
+func (o *Objects) gpusOf(node *corev1.Node, host *fettlev1alpha1.Host, history []*fettlev1alpha1.Maintenance) (count int) {
+	if node != nil {
+		return capacity.Node{Node: node, Log: capacity.ReadLog(node, o.Now)}.GPUs(capacity.InstalledGPUs(&hostOf(node, host).Status), 0)
+	}
+	isOther := func(p fettlev1alpha1.Part) bool { return p.Kind != fettlev1alpha1.PartGPU }
+	for _, m := range history {
+		if e := m.Status.Evidence; e != nil {
+			count = max(count, len(slices.DeleteFunc(slices.Concat(e.FaultyParts, e.OtherParts), isOther)))
+		}
+	}
+	return count
 }
 
 // loggedFrom returns the Unix time from which the log of a node, which may be nil, is the only source of times.
@@ -62,7 +107,7 @@ func (o *Objects) loggedFrom(node *corev1.Node, coverage capacity.Coverage) int6
 	return min(log.Entries[0].From, max(coverage.From.Unix(), log.LostUntil, node.CreationTimestamp.Unix()))
 }
 
-// shareTime sets the seconds of one node's episodes. Where they overlap, the earlier one gets the time.
+// shareTime sets the shares of one node's episodes. Where they overlap, the earlier one gets the time.
 func shareTime(episodes []episode, from, loggedFrom, until int64) {
 	slices.SortStableFunc(episodes, func(a, b episode) int { return a.out.Compare(b.out) })
 	for i := range episodes {
@@ -73,7 +118,7 @@ func shareTime(episodes []episode, from, loggedFrom, until int64) {
 			end = min(end, loggedFrom)
 		}
 		if !e.out.IsZero() && end > start {
-			e.seconds = end - start
+			e.shares = []span{{start, end}}
 			from = end
 		}
 	}
@@ -90,23 +135,50 @@ func joinRepeated(episodes []episode) (joined []episode) {
 			joined = append(joined, e)
 			continue
 		}
-		joined[at].seconds += e.seconds
-		joined[at].repeats = max(joined[at].repeats, e.repeats)
-		joined[at].lasts = joined[at].lasts || e.lasts
-		if e.ended.After(joined[at].ended) {
-			joined[at].ended = e.ended
-		}
+		joined[at].absorb(&e)
 	}
 	return joined
 }
 
-// countUnlisted sets unlisted in the sorted episodes of one node.
+// absorb adds an episode that has begun during e.
+func (e *episode) absorb(other *episode) {
+	e.shares = slices.Concat(e.shares, other.shares)
+	e.parts = slices.Concat(e.parts, other.parts)
+	e.lasts = e.lasts || other.lasts
+	e.ended = later(e.ended, other.ended)
+	e.harmed = later(e.harmed, other.harmed)
+	if other.repeats > e.repeats {
+		e.repeats = other.repeats
+		e.first = other.first
+	}
+	if e.work == "" || other.logged && other.work != "" { // only the log has the version that failed
+		e.work = other.work
+	}
+}
+
+// markEchoes sets isEcho in the sorted episodes of one node, because several checks usually report one failure.
+func markEchoes(episodes []episode) []episode {
+	var failure *episode
+	for i := range episodes {
+		e := &episodes[i]
+		if e.Cause != capacity.Fault {
+			continue
+		}
+		e.isEcho = failure != nil && !e.began.After(failure.ended) && e.began.Sub(failure.began) <= spread.SameTime
+		if !e.isEcho {
+			failure = e
+		}
+	}
+	return episodes
+}
+
+// countUnlisted sets count in the sorted episodes of one node.
 func countUnlisted(episodes []episode) []episode {
 	earlier := map[capacity.Why]int{}
 	for i := range episodes {
 		e := &episodes[i]
-		e.unlisted = max(e.repeats-earlier[e.Why], 0)
-		earlier[e.Why] += 1 + e.unlisted
+		e.count = 1 + max(e.repeats-earlier[e.Why], 0)
+		earlier[e.Why] += e.count
 	}
 	return episodes
 }
@@ -117,12 +189,15 @@ func (o *Objects) recordedEpisodes(from time.Time) (all []episode) {
 	hosts := index(o.Hosts)
 	for i := range o.Nodes {
 		node := &o.Nodes[i]
-		for _, f := range hostOf(node, hosts[node.Name]).Status.Faults {
+		host := hostOf(node, hosts[node.Name])
+		for _, f := range host.Status.Faults {
 			e := episode{node: node.Name, Why: capacity.Why{Cause: capacity.Fault, Reason: f.Reason}, began: f.Start.Time, ended: cmp.Or(timeOf(f.End), o.Now)}
 			if !timeOf(f.FirstStart).Before(from) {
 				e.repeats = int(f.Repeats)
+				e.first = timeOf(f.FirstStart)
 			}
 			if f.Class.StopsJobs() {
+				e.parts = recordedPart(host, f, e.repeats)
 				all = append(all, e)
 			}
 		}
@@ -133,7 +208,7 @@ func (o *Objects) recordedEpisodes(from time.Time) (all []episode) {
 func (o *Objects) loggedEpisodes() (all []episode) {
 	for i := range o.Nodes {
 		for _, out := range o.outagesOf(&o.Nodes[i]) {
-			all = append(all, episode{node: o.Nodes[i].Name, Why: out.Why, began: out.Started, out: out.Started, ended: cmp.Or(out.Ended, o.Now), logged: true})
+			all = append(all, episode{node: o.Nodes[i].Name, Why: out.Why, began: out.Started, out: out.Started, ended: cmp.Or(out.Ended, o.Now), logged: true, work: out.Work})
 		}
 	}
 	return all
@@ -145,6 +220,8 @@ type Outage struct {
 	Started time.Time `json:"started"`
 	// Ended is absent while the outage lasts.
 	Ended time.Time `json:"ended,omitzero"`
+	// Work names the NodeWright whose work has failed, if that is recorded.
+	Work string `json:"work,omitempty"`
 }
 
 // outagesOf returns the log of a node. An outage whose end the controller has not recorded ends when that last ran.
@@ -153,7 +230,7 @@ func (o *Objects) outagesOf(node *corev1.Node) (all []Outage) {
 		if e.To == 0 && capacity.TakesPods(node, o.problemTaints(node)) {
 			e.To = max(e.From, o.coverage().Until.Unix())
 		}
-		out := Outage{Why: e.Why, Started: time.Unix(e.From, 0).UTC()}
+		out := Outage{Why: e.Why, Started: time.Unix(e.From, 0).UTC(), Work: e.Work}
 		if e.To != 0 {
 			out.Ended = time.Unix(e.To, 0).UTC()
 		}
@@ -172,6 +249,7 @@ func (o *Objects) maintenanceEpisodes() (all []episode) {
 		}
 		if m.Spec.Repair != nil {
 			e.began = m.CreationTimestamp.Time
+			e.parts = savedParts(m)
 			if fault := maintenance.FaultOf(m); fault != nil && !fault.Since.IsZero() && fault.Since.Time.Before(e.began) {
 				e.began = fault.Since.Time
 			}
@@ -203,7 +281,7 @@ func cordonTime(m *fettlev1alpha1.Maintenance) time.Time {
 func (o *Objects) rolloutEpisodes() (all []episode) {
 	for i := range o.HostWorks {
 		for _, in := range o.interruptions(&o.HostWorks[i]) {
-			e := episode{node: o.HostWorks[i].Name, Why: capacity.Updating, began: in.Started, ended: in.Ended}
+			e := episode{node: o.HostWorks[i].Name, Why: capacity.Updating, began: in.Started, ended: in.Ended, work: in.NodeWright}
 			if in.Open {
 				e.ended = o.Now
 			}
@@ -213,10 +291,22 @@ func (o *Objects) rolloutEpisodes() (all []episode) {
 	return all
 }
 
+// failedEpisode lasts from the admission to the failure. It explains the faults of a node that stays in service. work may be nil.
+func (o *Objects) failedEpisode(node *corev1.Node, work *fettlev1alpha1.HostWork, finding *Node) episode {
+	e := episode{node: node.Name, Why: capacity.RolloutFailed, ended: cmp.Or(finding.Since, o.Now), work: strings.TrimPrefix(finding.Source, "nodewright/")}
+	e.began = e.ended
+	e.harmed = e.ended
+	if started := o.rolloutWork(node, work).started; !started.IsZero() && started.Before(e.ended) {
+		e.began = started
+	}
+	return e
+}
+
 // currentEpisodes returns the outages that nodes have now, and the faults that neither an outage nor a repair covers.
 func (o *Objects) currentEpisodes() (all []episode) {
 	history := History(o.Maintenances)
 	nodes := index(o.Nodes)
+	works := index(o.HostWorks)
 	rules := o.compileRules()
 	summaries := o.Summarize()
 	for i := range summaries {
@@ -235,7 +325,10 @@ func (o *Objects) currentEpisodes() (all []episode) {
 		}
 		inRepair := slices.ContainsFunc(history[n.Name], func(m *fettlev1alpha1.Maintenance) bool { return m.Spec.Repair != nil && IsOpen(m) })
 		isCovered := inRepair || why.Cause == capacity.Fault
-		if !isCovered && (n.isFaulty() || n.Verdict == Failed) {
+		if work := o.workFinding(node); work.Verdict == Failed {
+			all = append(all, o.failedEpisode(node, works[n.Name], &work))
+		}
+		if !isCovered && n.isFaulty() {
 			fault := capacity.Why{Cause: capacity.Fault, Reason: cmp.Or(n.Reason, n.Verdict.Label())}
 			all = append(all, episode{node: n.Name, Why: fault, began: n.Since, ended: o.Now})
 		}

@@ -19,6 +19,8 @@ const HistoryParts = Nodes | Hosts | HostWorks | NodeWrights | Repairs | Rules |
 type Retrospective struct {
 	From  time.Time `json:"from"`
 	Until time.Time `json:"until"`
+	// RecordedSince is how far back the records go. It is absent if there are none.
+	RecordedSince time.Time `json:"recordedSince,omitzero"`
 	// Complete is false if data of the period is missing. Gaps then has the reasons.
 	Complete bool  `json:"complete"`
 	Gaps     []Gap `json:"gaps,omitempty"`
@@ -28,8 +30,17 @@ type Retrospective struct {
 	Faults []Tally `json:"faults"`
 	// Activities has an entry for each of "fault", "request", "rollout" and "external" that has occurred.
 	Activities []Tally `json:"activities"`
-	// RepeatOffenders has the faults of each node that had more than one.
+	// Days divides the time of Activities by the date in UTC. It has no days from before the records.
+	Days []Day `json:"days"`
+	// BadRollouts has the nodes that each NodeWright has broken. Their faults and their time count as "rollout".
+	BadRollouts []Tally `json:"badRollouts"`
+	// FaultyNodes has the failures of each node, and RepeatOffenders those of the nodes with more than one. Faults that
+	// begin together are one failure.
+	FaultyNodes     []Tally `json:"faultyNodes"`
 	RepeatOffenders []Tally `json:"repeatOffenders"`
+	// Parts has the failures of each part, and PartModels those of all parts of a model.
+	Parts      []PartTally `json:"parts"`
+	PartModels []PartTally `json:"partModels"`
 }
 
 // Tally sums up the episodes that share a reason, an activity or a node.
@@ -41,6 +52,8 @@ type Tally struct {
 	Reasons []string `json:"reasons,omitempty"`
 	// OutOfServiceSeconds is the sum over the nodes. Each second of a node belongs to one episode.
 	OutOfServiceSeconds int64 `json:"outOfServiceSeconds"`
+	// GPUSeconds is the same sum, with each second multiplied by the number of the node's GPUs.
+	GPUSeconds int64 `json:"gpuSeconds"`
 	// OutOfServiceNodes counts those of Nodes that are known to have stopped taking pods.
 	OutOfServiceNodes int `json:"outOfServiceNodes"`
 	// Last is when the latest episode began.
@@ -58,8 +71,28 @@ func (o *Objects) Retrospective(from time.Time) Retrospective {
 	r.Total = tally("", all)
 	r.Activities = tallyBy(all, func(e episode) string { return string(e.Cause) })
 	r.Faults = tallyBy(faults, func(e episode) string { return e.Reason })
-	r.RepeatOffenders = slices.DeleteFunc(tallyBy(faults, func(e episode) string { return e.node }), func(t Tally) bool { return t.Count < 2 })
+	r.RecordedSince = o.recordedSince(all)
+	r.Days = days(all, later(r.From, cmp.Or(r.RecordedSince, until)), until)
+	harmed := slices.DeleteFunc(slices.Clone(all), func(e episode) bool { return e.harmed.IsZero() })
+	r.BadRollouts = tallyBy(harmed, func(e episode) string { return cmp.Or(e.work, unnamedRollout) })
+	r.Parts, r.PartModels = tallyParts(faults)
+	r.FaultyNodes = tallyFailures(faults)
+	r.RepeatOffenders = slices.DeleteFunc(slices.Clone(r.FaultyNodes), func(t Tally) bool { return t.Count < 2 })
 	return r
+}
+
+// unnamedRollout stands for a NodeWright whose name no object has kept.
+const unnamedRollout = "(not recorded)"
+
+// tallyFailures tallies the faults of each node, and counts no echo.
+func tallyFailures(faults []episode) []Tally {
+	faults = slices.Clone(faults)
+	for i := range faults {
+		if faults[i].isEcho {
+			faults[i].count = 0
+		}
+	}
+	return tallyBy(faults, func(e episode) string { return e.node })
 }
 
 func tallyBy(episodes []episode, key func(episode) string) []Tally {
@@ -83,9 +116,9 @@ func tally(name string, episodes []episode) Tally {
 	out := sets.New[string]()
 	reasons := sets.New[string]()
 	for _, e := range episodes {
-		t.Count += 1 + e.unlisted
+		t.Count += e.count
 		nodes.Insert(e.node)
-		if e.seconds > 0 || e.lasts {
+		if len(e.shares) > 0 || e.lasts {
 			out.Insert(e.node)
 		}
 		if e.Cause == capacity.Fault {
@@ -94,7 +127,8 @@ func tally(name string, episodes []episode) Tally {
 		if e.began.After(t.Last) {
 			t.Last = e.began.UTC()
 		}
-		t.OutOfServiceSeconds += e.seconds
+		t.OutOfServiceSeconds += e.seconds()
+		t.GPUSeconds += e.seconds() * int64(e.gpus)
 	}
 	t.Nodes = sets.List(nodes)
 	t.OutOfServiceNodes = out.Len()

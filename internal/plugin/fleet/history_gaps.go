@@ -33,6 +33,31 @@ func (o *Objects) coverage() capacity.Coverage {
 	return capacity.ReadCoverage(o.Watchdog.Annotations)
 }
 
+// recordedSince returns how far back the records go, or zero. A user who may not read the coverage gets that of the agents.
+func (o *Objects) recordedSince(episodes []episode) time.Time {
+	since := o.coverage().From
+	if since.IsZero() {
+		since, _ = o.recordGaps(o.Now)
+	}
+	earliest := func(t time.Time) {
+		if !t.IsZero() && (since.IsZero() || t.Before(since)) {
+			since = t
+		}
+	}
+	for i := range episodes {
+		earliest(episodes[i].began)
+	}
+	for i := range o.Nodes { // the log also has what ended before the period
+		if entries := capacity.ReadLog(&o.Nodes[i], o.Now).Entries; len(entries) > 0 {
+			earliest(time.Unix(entries[0].From, 0))
+		}
+	}
+	if since.IsZero() {
+		return since
+	}
+	return later(since, o.Now.Add(-capacity.MaxAge)).UTC().Truncate(time.Second)
+}
+
 // gaps returns what the objects lack of a period that ends now.
 func (o *Objects) gaps(from, until time.Time) (all []Gap) {
 	add := func(reason, format string, args ...any) { all = append(all, Gap{reason, fmt.Sprintf(format, args...)}) }

@@ -74,7 +74,7 @@ func TestRetrospective(t *testing.T) {
 		"released":                    {repaired(isolated, `maintenances: [{status: {releaseTime: "2026-01-01T11:59:00Z"}}]`), "540s, 1 fault 540s, 1 GPULost 540s"},
 		"fault that stayed":           {repaired(gpuLost, sameFault), "480s, 1 fault 480s, 1 GPULost 480s"},
 		"fault that returned":         {repaired(gpuLost, tainted, logged(lost(1, 0))), "540s, 2 fault 540s, 2 GPULost 540s, 2 a 540s"},
-		"failed rollout":              {texts{admitted, erroring}, "0s, 1 fault 0s, 1 WorkFailed 0s"},
+		"failed rollout":              {texts{admitted, erroring}, "0s, 1 rollout 0s"},
 		"overlap":                     {texts{requested, started, admitted, rebooting}, "600s, 1 request 600s, 1 rollout 0s"},
 		"request on a dead node":      {texts{requested, started, down}, "1200s, 1 fault 1200s, 1 request 0s, 1 NodeNotReady 1200s"},
 		"joining node":                {texts{down, `nodes: [{metadata: {creationTimestamp: "2026-01-01T11:59:00Z"}}]`}, "0s"},

@@ -34,8 +34,10 @@ The column BY has the user who ran "reboot" or "hold", or the RepairPolicy. Othe
 object, such as client/helm. Clients report these names; for proof, use the API server's audit log.
 RELEASED-BY has the user of the latest release, which the API server has checked. A fault has that under ACTION.
 
-Without a node, it summarizes the fleet: faults by reason, time out of service, and nodes with more than one fault. A
-node is out of service while it takes no new pods: it is cordoned, not Ready, or tainted for a problem. Each second
+Without a node, it summarizes the fleet: GPU hours lost by day and cause, faults by reason, and the nodes and parts that
+fail most often. The faults that a rollout causes count as "rollout".
+
+A node is out of service while it takes no new pods: it is cordoned, not Ready, or tainted for a problem. Each second
 counts once. A fault also counts, without any time, if it stops jobs or a repair was requested for it. Outages are
 kept for 31 days. If data of the period is missing, the output states what, and "complete" is false in JSON.`,
 		Example: `  kubectl fettle history gpu-17

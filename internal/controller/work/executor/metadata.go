@@ -128,6 +128,11 @@ func rolloutMetadata(s *view.Snapshot, entries []ledger.Entry) nodemeta.Desired 
 		}
 		if entry.Compiled != nil {
 			spec := &entry.Compiled.Object.Spec
+			for name := range spec.Packages {
+				if len(spec.Packages) == 1 {
+					w.Version = spec.Packages[name].Version
+				}
+			}
 			w.RuntimeRequired = spec.RuntimeRequired
 			w.CordonAfter = spec.RuntimeRequiredCordonAfter
 			w.AutoTaint = spec.AutoTaintNewNodes
