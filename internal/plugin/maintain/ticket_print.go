@@ -16,9 +16,6 @@ import (
 	"github.com/fettle-dev/fettle/internal/text"
 )
 
-// maxListedParts is the number of parts in a row of a table.
-const maxListedParts = 2
-
 func printTickets(s *session.Session, list fleet.TicketList) {
 	if len(list.Tickets) == 0 {
 		fmt.Fprintln(s.Out, "No node has a ticket.")
@@ -37,57 +34,14 @@ func printTicketTable(s *session.Session, list fleet.TicketList) {
 				commaList(r.Reasons...), "rack "+r.Name, "", "")
 			continue
 		}
-		faults, faulty := openWork(t)
+		faults, faulty := t.OpenWork()
 		table.Add(t.Node, fleet.Age(t.WaitsSince(), t.Time), t.WaitsFor, t.SafeToSwitchOff.Word(), commaList(faults...),
-			session.Some(faulty, maxListedParts), t.System.Serial, t.ProviderID)
+			session.Some(faulty, fleet.MaxListedParts), t.System.Serial, t.ProviderID)
 	}
 	s.PrintColumns(table)
 	if open := list.OpenNodes(); len(open) > 0 {
 		fmt.Fprintf(s.Out, "\nStill open to new jobs: %s.\n", session.Some(open, maxNames))
 	}
-}
-
-// openWork names the faults and the parts that a listed node waits for.
-func openWork(t *fleet.Ticket) (faults, faulty []string) {
-	for _, f := range t.OpenFaults {
-		faults = appendNew(faults, text.Truncate(f.Reason, briefReason))
-		faulty = appendNew(faulty, partNames(f.Parts, f.Subjects)...)
-	}
-	if len(t.OpenFaults) == 0 {
-		for i := range t.Faults {
-			faults = appendNew(faults, text.Truncate(t.Faults[i].Reason, briefReason)+" (part replaced)")
-		}
-	}
-	return faults, faulty
-}
-
-func appendNew(list []string, words ...string) []string {
-	for _, word := range words {
-		if !slices.Contains(list, word) {
-			list = append(list, word)
-		}
-	}
-	return list
-}
-
-// partNames names the faulty parts as their check does, each with its identity if it has one.
-func partNames(faulty []fettlev1alpha1.Part, subjects []string) (names []string) {
-	describe := func(devices []fettlev1alpha1.Part) (all []string) {
-		for _, d := range devices {
-			all = append(all, text.Join(" ", parts.Noun(d.Kind), parts.ID(d)))
-		}
-		return all
-	}
-	if len(subjects) == 0 {
-		return describe(faulty)
-	}
-	for _, subject := range subjects {
-		if devices := fleet.PartsNamed(faulty, subject); len(devices) > 0 {
-			subject += " (" + commaList(describe(devices)...) + ")"
-		}
-		names = append(names, subject)
-	}
-	return names
 }
 
 // commaList joins the words that are not empty.
@@ -148,19 +102,11 @@ func printTicket(s *session.Session, t *fleet.Ticket) {
 		p.printCurrent(p.Current)
 	}
 	p.printEarlier()
-	p.printNextStep()
+	p.printSteps(p.NextSteps())
 }
 
 func (p ticketPrinter) printTasks() {
-	switch {
-	case len(p.Tasks) > 0:
-	case p.WaitsFor != "":
-		p.field("Action", "none; the node has yet to pass its verification")
-	case len(p.Faults) > 0:
-		p.field("Action", "none; the Maintenance has ended")
-	default:
-		p.field("Action", "none; no fault keeps pods off this node")
-	}
+	p.field("Action", p.NoTask())
 	for _, task := range p.Tasks {
 		p.field("Action", task.Action)
 		if len(p.Tasks) > 1 {
@@ -186,12 +132,9 @@ func (p ticketPrinter) printHost() {
 	p.heading("Host")
 	p.field("State", p.State.Label()+text.Prefixed(" since ", utc(p.QuarantinedSince)))
 	p.field("Waits for", p.WaitsFor)
-	p.field("Provider ID", p.ProviderID)
-	p.field("System", strings.TrimSpace(p.System.Vendor+" "+p.System.Model))
-	p.field("System serial", cmp.Or(p.System.Serial, "unknown"))
-	p.field("Location", commaList(text.Prefixed("chassis ", p.Location.Chassis), text.Prefixed("tray ", p.Location.Tray), text.Prefixed("slot ", p.Location.Slot)))
-	p.field("Clique", p.Location.Clique)
-	p.field("Versions", commaList(text.Prefixed("BIOS ", p.System.BIOSVersion), text.Prefixed("kernel ", p.KernelVersion), text.Prefixed("GPU driver ", p.GPUDriver)))
+	for _, fact := range p.HostFacts() {
+		p.field(fact.Label, fact.Text)
+	}
 	p.field("Printed", utc(p.Time))
 }
 
@@ -271,18 +214,6 @@ func (p ticketPrinter) printCheck(label string, c *fettlev1alpha1.HostCheck, und
 	p.printParts(c.Subjects, fleet.PartsNamed(under.Parts, c.Subjects...))
 }
 
-// tried returns the attempts that have started to cure or to test the node.
-func tried(m *fleet.Maintenance) []fettlev1alpha1.Attempt {
-	return slices.DeleteFunc(slices.Clone(m.Attempts), func(a fettlev1alpha1.Attempt) bool {
-		return a.Action == fettlev1alpha1.StepQuarantine || !fleet.AttemptStarted(&a)
-	})
-}
-
-func describeAttempt(a *fettlev1alpha1.Attempt) string {
-	at := cmp.Or(a.ActionTime, &a.StartTime)
-	return fmt.Sprintf("%s at %s: %s%s", a.Action, utc(at.Time), fleet.AttemptState(a), text.Prefixed(": ", reasons.WithoutCommands(a.Message)))
-}
-
 func (p ticketPrinter) printWork(m *fleet.Maintenance) {
 	origin := "rule " + m.Source()
 	if m.Policy == "" {
@@ -297,12 +228,12 @@ func (p ticketPrinter) printWork(m *fleet.Maintenance) {
 	}
 	p.field("  Note", m.Note)
 	p.field("  Ended", utc(m.Released))
-	attempts := tried(m)
+	attempts := m.Tried()
 	if len(attempts) == 0 {
 		p.field("Tried", "no step in this Maintenance")
 	}
 	for i := range attempts {
-		p.field("Tried", describeAttempt(&attempts[i]))
+		p.field("Tried", fleet.DescribeAttempt(&attempts[i]))
 	}
 	for _, a := range m.Attempts {
 		if !fleet.AttemptStarted(&a) {
@@ -323,7 +254,7 @@ func (p ticketPrinter) printWork(m *fleet.Maintenance) {
 		return a.Message == m.Recheck.Message && a.Result == m.Recheck.Result
 	}
 	if m.Recheck != nil && (m.FailedReleases > 0 || !slices.ContainsFunc(attempts, repeats)) {
-		p.field("Last verification", describeAttempt(m.Recheck))
+		p.field("Last verification", fleet.DescribeAttempt(m.Recheck))
 	}
 }
 
@@ -369,61 +300,17 @@ func (p ticketPrinter) printEarlier() {
 	table := session.NewColumns("BEGAN", "FAULT", "PART", "TRIED", "RESULT", "MAINTENANCE", "NOTE")
 	table.Indent = "  "
 	for i := range p.EarlierFaults {
-		in := &p.EarlierFaults[i]
-		m := in.Maintenance
-		var steps, subjects []string
-		if len(in.Checks) > 0 {
-			subjects = in.Checks[0].Subjects
-		}
-		part := commaList(session.Some(partNames(in.Parts, subjects), maxListedParts), text.Prefixed("serial ", commaList(in.Serials...)))
-		workloads := text.Prefixed("used by ", session.Some(in.Workloads.Names(), 1))
-		if m == nil {
-			table.Add(utc(in.Since), in.Reason, part, "", describeEnd(in), "", workloads)
-			continue
-		}
-		for _, a := range tried(m) {
-			steps = append(steps, string(a.Action))
-		}
-		table.Add(utc(in.Since), in.Reason, part, commaList(steps...), m.State(), m.Name, commaList(m.PartChanges, m.Note, workloads))
+		e := p.EarlierFaults[i].AsEarlier()
+		table.Add(utc(e.Since), e.Reason, e.Part, e.Tried, e.Result, e.Maintenance, e.Note)
 	}
 	p.s.FitColumns(table)
 }
 
-// describeEnd returns how a fault without a Maintenance has ended.
-func describeEnd(in *fleet.Incident) string {
-	if in.Ended.IsZero() {
-		return "came back " + fleet.Count(int(in.Times), "time")
-	}
-	return string(in.EndedBy) + " after " + fleet.Age(in.Since, in.Ended)
-}
-
-func (p ticketPrinter) printNextStep() {
-	p.command("The nodes return when the common fault ends. To try a reboot of this one, run:", p.RebootCommand)
-	p.command("To drain the node for a technician, run:", p.DrainCommand)
-	for _, a := range p.AgentCommands {
-		p.command(a.Purpose+":", a.Command)
-	}
-	purpose := "After the repair, verify the node and return it to service:"
-	if p.AutoRelease {
-		purpose = "The node is verified and returns by itself when the device has a new serial number. After any other repair, run:"
-	}
-	p.command(purpose, p.ReturnCommand)
-	p.command("If it is a false alarm, the person on call can run:", p.SilenceCommands...)
-	if !p.DeadSince.IsZero() {
-		p.heading("The ticket ends when the node reports again.")
-	}
-	if !p.FaultySince.IsZero() {
-		p.heading("The ticket ends when the fault does, or when a repair starts.")
-	}
-}
-
-// command prints commands, unless there is none.
-func (p ticketPrinter) command(purpose string, lines ...string) {
-	if cmp.Or(lines...) == "" {
-		return
-	}
-	p.heading(purpose)
-	for _, line := range lines {
-		fmt.Fprintln(p.s.Out, " ", session.OneLine(line))
+func (p ticketPrinter) printSteps(steps []fleet.NextStep) {
+	for _, step := range steps {
+		p.heading(step.Purpose)
+		for _, line := range step.Commands {
+			fmt.Fprintln(p.s.Out, " ", session.OneLine(line))
+		}
 	}
 }
