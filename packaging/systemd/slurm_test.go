@@ -68,7 +68,7 @@ func startSlurm(t *testing.T) slurmFixture {
 		},
 	})}
 	recipe := strings.Join(manual.Commands(t, "docs/install/standalone.md", "Slurm"), "\n")
-	f.edit(t, "/etc/slurm/slurm.conf", slurmConf+strings.Replace(recipe, "Interval=60", "Interval=2", 1)+"\n")
+	f.edit(t, "/etc/slurm/slurm.conf", slurmConf+strings.Replace(recipe, "Interval=61", "Interval=2", 1)+"\n")
 	f.sh(t, "ip address add 192.0.2.1/32 dev lo; dpkg --install --force-confold /srv/dist/*.deb; systemctl restart slurmctld slurmd")
 	t.Cleanup(func() {
 		if t.Failed() {
@@ -109,6 +109,15 @@ func (f slurmFixture) repairOwnCheck(t *testing.T) {
 	f.awaitVerdict(t, "own", "ok")
 }
 
+// stepsOf returns a function that runs a subtest. Each starts from the result of the previous one.
+func stepsOf(t *testing.T) func(name string, run func(*testing.T)) {
+	return func(name string, run func(*testing.T)) {
+		if !t.Run(name, run) {
+			t.FailNow()
+		}
+	}
+}
+
 func TestSlurm(t *testing.T) {
 	t.Parallel()
 	tier.Full(t)
@@ -120,12 +129,7 @@ func TestSlurm(t *testing.T) {
 		busy    = "allocated none"
 		update  = "scontrol update nodename=gpu-17 "
 	)
-	// Each step starts from the result of the previous one.
-	step := func(name string, run func(*testing.T)) {
-		if !t.Run(name, run) {
-			t.FailNow()
-		}
-	}
+	step := stepsOf(t)
 	step("a lost GPU drains the busy node", func(t *testing.T) {
 		f.awaitOutput(t, showSlurmNode, "idle none")
 		f.sh(t, "cd /srv; sbatch --no-requeue --wrap='until test -e finish; do sleep 1; done; echo done >first'")
@@ -156,12 +160,17 @@ func TestSlurm(t *testing.T) {
 		f.expectUntouched(t, "0", "draining ticket 7")
 		f.sh(t, update+"state=resume")
 	})
-	step("a node that waits for its reboot stays", func(t *testing.T) {
-		f.sh(t, "scontrol reboot gpu-17")
+	step("a node that waits for its reboot is drained, and keeps the request", func(t *testing.T) {
+		f.sh(t, "scontrol reboot reason=BIOS gpu-17")
 		f.breakOwnCheck(t)
-		f.expectUntouched(t, "0", "allocated@ reboot requested")
+		f.awaitOutput(t, "scontrol show node", "State=ALLOCATED+DRAIN+REBOOT_REQUESTED ")
+		before := f.sh(t, showSlurmNode)
+		containsAll(t, before, own+"; was: BIOS")
+		f.repairOwnCheck(t)
+		f.expectUntouched(t, "0", before)
+		f.breakOwnCheck(t)
 		f.sh(t, "scontrol cancel_reboot gpu-17")
-		f.awaitOutput(t, showSlurmNode, "draining "+own)
+		f.awaitOutput(t, showSlurmNode, "draining "+own+"\n")
 	})
 	step("the job finishes and the next waits for the repair", func(t *testing.T) {
 		f.sh(t, "cd /srv; sbatch --wrap='echo done >second'; touch finish")
@@ -195,5 +204,84 @@ func TestSlurm(t *testing.T) {
 		f.expectUntouched(t, "0", before)
 		f.repairOwnCheck(t)
 		f.expectUntouched(t, "0", before)
+	})
+}
+
+// configure changes slurm.conf with a sed script, and restarts slurmctld.
+func (f slurmFixture) configure(t *testing.T, script string) {
+	t.Helper()
+	f.sh(t, "sed -i '"+script+"' /etc/slurm/slurm.conf; systemctl reset-failed; systemctl restart slurmctld")
+}
+
+// crash stops slurmd and the agent until Slurm has set the node down, and breaks the node meanwhile.
+func (f slurmFixture) crash(t *testing.T) {
+	t.Helper()
+	f.awaitOutput(t, showSlurmNode, "idle none")
+	f.sh(t, "systemctl stop slurmd nodeagent; touch /srv/broken")
+	f.configure(t, "$a SlurmdTimeout=3")
+	f.awaitOutput(t, showSlurmNode, "down* Not responding")
+	f.configure(t, "/SlurmdTimeout/d")
+}
+
+// returnFaulty queues a job, and starts the units as a boot does. The job must wait until the node is repaired.
+func (f slurmFixture) returnFaulty(t *testing.T, wantState string) {
+	t.Helper()
+	f.sh(t, "cd /srv; rm -f job; sbatch --wrap='echo done >job'; systemctl start slurmd nodeagent")
+	f.awaitOutput(t, "scontrol show node", "State="+wantState+" ")
+	containsAll(t, f.sh(t, "squeue --noheader --format=%T; test ! -e /srv/job"), "PENDING")
+	f.repairOwnCheck(t)
+	f.runHealthCheck(t)
+	f.awaitOutput(t, "cat /srv/job", "done")
+}
+
+func (f slurmFixture) runHealthCheck(t *testing.T) {
+	t.Helper()
+	f.sh(t, "env -i SLURMD_NODENAME=gpu-17 /usr/bin/fettle-slurm-health-check")
+}
+
+// TestSlurmNodeReturnsWithFault has no periodic check, so only the run at slurmd's start can drain the node.
+func TestSlurmNodeReturnsWithFault(t *testing.T) {
+	t.Parallel()
+	tier.Full(t)
+	tier.Root(t)
+	f := startSlurm(t)
+	f.sh(t, `mkdir /etc/systemd/system/nodeagent.service.d
+		printf '[Service]\nExecStartPre=/bin/sleep 3\n' >/etc/systemd/system/nodeagent.service.d/slow.conf; systemctl daemon-reload`)
+	f.configure(t, "s/Interval=2/Interval=3600/; $a ReturnToService=2")
+	step := stepsOf(t)
+	step("after a crash", func(t *testing.T) {
+		f.crash(t)
+		f.returnFaulty(t, "IDLE+DRAIN")
+	})
+	step("after a requested reboot", func(t *testing.T) {
+		f.awaitOutput(t, showSlurmNode, "idle none")
+		f.sh(t, "scontrol reboot gpu-17")
+		f.awaitOutput(t, "scontrol show node", "REBOOT_ISSUED")
+		f.sh(t, "systemctl stop slurmd nodeagent; touch /srv/broken; echo SLURMD_OPTIONS=-b >/etc/default/slurmd")
+		f.returnFaulty(t, "IDLE+DRAIN")
+	})
+	step("but nextstate=RESUME and ASAP clear the drain", func(t *testing.T) {
+		f.breakOwnCheck(t)
+		for _, option := range []string{"nextstate=RESUME", "ASAP"} {
+			f.runHealthCheck(t)
+			f.sh(t, "scontrol reboot "+option+" gpu-17")
+			f.awaitOutput(t, "scontrol show node", "REBOOT_ISSUED")
+			f.sh(t, "sleep 1; systemctl restart slurmd") // the boot must be later than the request, in whole seconds
+			f.awaitOutput(t, showSlurmNode, "idle none")
+		}
+		f.sh(t, "rm /etc/default/slurmd")
+		f.repairOwnCheck(t)
+	})
+	step("where Slurm returns only a node that was not responding", func(t *testing.T) {
+		f.configure(t, "s/ReturnToService=2/ReturnToService=1/")
+		f.crash(t)
+		f.returnFaulty(t, "DOWN+DRAIN")
+	})
+	step("as a dynamic node", func(t *testing.T) {
+		f.awaitOutput(t, showSlurmNode, "idle none")
+		f.sh(t, `systemctl stop slurmd nodeagent slurmctld; rm /var/lib/slurm/slurmctld/node_state*; touch /srv/broken
+				echo SLURMD_OPTIONS=-F >/etc/default/slurmd`)
+		f.configure(t, `s/^NodeName=.*/NodeName=gpu-17 State=FUTURE `+f.sh(t, "slurmd -C | grep -o 'CPUs=.*ThreadsPerCore=[0-9]*'")+"/")
+		f.returnFaulty(t, "IDLE+DRAIN+DYNAMIC_FUTURE")
 	})
 }

@@ -25,9 +25,9 @@ func newSlurmHealthCheckCommand() *cobra.Command {
 		Use:   "slurm-health-check",
 		Short: "Drain this node in Slurm while it should take no new job",
 		Long: `Drain the Slurm node $SLURMD_NODENAME if the running agent reports a fatal check or hardware that needs service.
-Resume it when these have ended and every check has a result. A node stays as it is if it is down, failed or
-rebooting, or drained with a reason that does not start with "` + slurmReasonPrefix + `". The command needs root, and scontrol
-in PATH.
+Resume it when these have ended and every check has a result. A node stays as it is if someone has set it down or
+failed, or has drained it with a reason that does not start with "` + slurmReasonPrefix + `". A node that waits for a reboot is
+resumed only after that. The command needs root, and scontrol in PATH.
 
 The deb and the rpm have a script that runs this command. Name it in slurm.conf:
 
@@ -78,7 +78,8 @@ func updateSlurmNode(ctx context.Context, out io.Writer, socket, name string) er
 func scontrol(ctx context.Context, args ...string) (string, error) {
 	argv := append([]string{"scontrol"}, args...)
 	command := strings.Join(argv, " ")
-	o := subprocess.Run(ctx, subprocess.Spec{Argv: argv, Env: os.Environ(), Output: subprocess.OutputLimit})
+	env := append(os.Environ(), "SCONTROL_FUTURE=1") // scontrol hides a node in the state FUTURE, which slurmd is about to register
+	o := subprocess.Run(ctx, subprocess.Spec{Argv: argv, Env: env, Output: subprocess.OutputLimit})
 	switch {
 	case o.Err != nil:
 		return "", fmt.Errorf("%s: %w; add the directory of scontrol to PATH", command, o.Err)

@@ -15,6 +15,7 @@ import (
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/agent/api"
+	"github.com/fettle-dev/fettle/internal/text"
 )
 
 // fakeScontrol shows the node in $SHOWN, and records the arguments of any other call.
@@ -68,6 +69,7 @@ func statusWithFans(parts ...string) api.Status {
 func TestSlurmHealthCheck(t *testing.T) {
 	const (
 		ours    = "fettle: FanFailed on FAN3"
+		wasDown = ours + "; was: Not responding"
 		drained = "IDLE+DRAIN"
 		resume  = "<update><nodename=gpu-17><state=undrain>"
 	)
@@ -111,15 +113,46 @@ func TestSlurmHealthCheck(t *testing.T) {
 		{"unknown check resumes nothing", drained, ours, unknown, drain("fettle: waiting for data (Stale)")},
 		{"fault that is not hardware", "IDLE", "", software, drain("fettle: data (MountMissing)")},
 		{"dry run", drained, ours, withCheck(api.Check{Verdict: "unknown", DryRun: true}), resume},
+		{"resumed in a dynamic cluster", "IDLE+DRAIN+DYNAMIC_FUTURE", ours, healthy, resume},
+		{"our drain was lost in a slow reboot", "DOWN", ours + " : reboot issued : reboot timed out", faulty, drain(ours)},
+		{"fault of a node that stays down", "DOWN+DRAIN", wasDown, statusWithFans("FAN4"), ""},
+		{"unknown check of a node that stays down", "DOWN+DRAIN", wasDown, unknown, ""},
+		{"a node that stays down gets Slurm's reason back", "DOWN+DRAIN", wasDown, healthy, resume + "<reason=Not responding>"},
+		{"a node that has returned loses Slurm's reason", drained, wasDown, faulty, drain(ours)},
 		{"text stays text", "IDLE", "", statusWithFans("$(id)\n state=down|\x1b\"a\""), drain("fettle: FanFailed on $(id) state=down/ 'a'")},
 	}
 	for name, agent := range map[string]api.Status{"healthy": healthy, "faulty": statusWithFans("FAN4")} {
 		for _, reason := range []string{"", "NHC: check failed", "ticket 7, was " + ours} {
 			cases = append(cases, testCase{fmt.Sprintf("%s and drained for %q", name, reason), drained, reason, agent, ""})
 		}
-		for _, state := range []string{"DOWN", "DOWN+DRAIN", "IDLE+FAIL", "MIXED+DRAIN+REBOOT_REQUESTED", "MIXED@", "IDLE+POWERING_DOWN", "IDLE+DRAIN+INVALID_REG"} {
+		for _, state := range []string{"DOWN", "DOWN+DRAIN", "IDLE+FAIL", "MIXED+DRAIN+REBOOT_REQUESTED", "MIXED@+DRAIN", "MIXED+DRAIN+POWER_DOWN",
+			"DOWN+DRAIN+REBOOT_ISSUED", "IDLE+POWERING_DOWN", "IDLE+DRAIN+INVALID_REG"} {
 			cases = append(cases, testCase{name + " and " + state, state, ours, agent, ""})
 		}
+		for _, reason := range []string{"ticket 7", "Not responding since Monday", "new BIOS : reboot issued : reboot complete"} {
+			cases = append(cases, testCase{fmt.Sprintf("%s and set down for %q", name, reason), "DOWN+NOT_RESPONDING", reason, agent, ""})
+		}
+		cases = append(cases, testCase{name + " and down with another's drain", "DOWN+DRAIN", "Not responding", agent, ""})
+	}
+	for _, open := range []struct{ state, reason string }{
+		{"MIXED+REBOOT_REQUESTED", "reboot requested"},
+		{"ALLOCATED+REBOOT_REQUESTED", "new BIOS"},
+		{"MIXED@", ""},
+		{"DOWN+REBOOT_ISSUED", "new BIOS : reboot issued"},
+		{"IDLE+DYNAMIC_FUTURE", ""},
+		{"FUTURE+DYNAMIC_FUTURE", ""},
+		{"MIXED+POWER_DOWN", ""},
+		{"IDLE+POWERED_DOWN", ""},
+		{"DOWN+NOT_RESPONDING", "Not responding"},
+		{"DOWN*", "Not responding"},
+		{"DOWN", "Node unexpectedly rebooted"},
+		{"DOWN+CLOUD+POWERED_DOWN", "ResumeTimeout reached"},
+		{"DOWN", "new BIOS : reboot issued : reboot timed out"},
+	} {
+		name := open.state + " " + open.reason
+		cases = append(cases,
+			testCase{"faulty and " + name, open.state, open.reason, faulty, drain(ours + text.Prefixed("; was: ", open.reason))},
+			testCase{"healthy and " + name, open.state, open.reason, healthy, ""})
 	}
 	for _, tc := range cases {
 		t.Run(tc.name, func(t *testing.T) {
