@@ -18,7 +18,8 @@ import (
 // ruleFile is a Prometheus rule file.
 type ruleFile struct {
 	Groups []struct {
-		Rules []alertRule `json:"rules"`
+		Interval string      `json:"interval"`
+		Rules    []alertRule `json:"rules"`
 	} `json:"groups"`
 }
 

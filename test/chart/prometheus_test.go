@@ -6,8 +6,10 @@ import (
 	"net/url"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/fettle-dev/fettle/test/await"
 	"github.com/fettle-dev/fettle/test/conda"
@@ -85,13 +87,26 @@ func (c *cluster) startPrometheus(t *testing.T, scrapeConfigs string, ruleFiles 
 	return runPrometheus(t, config, ruleFiles...)
 }
 
-// runPrometheus runs a configuration that scrapes and evaluates every second.
+// runPrometheus runs a configuration that scrapes and evaluates every second, with an empty database.
 func runPrometheus(t *testing.T, config object, ruleFiles ...string) prometheus {
 	t.Helper()
-	config["rule_files"] = ruleFiles
+	return runPrometheusWith(t, []string{"--storage.tsdb.path=" + t.TempDir()}, time.Second, config, ruleFiles...)
+}
+
+var groupInterval = regexp.MustCompile(`(?m)^([ -]+interval:) .*`)
+
+// runPrometheusWith is like runPrometheus, but its flags must name the database, and all groups of rules get this interval.
+func runPrometheusWith(t *testing.T, flags []string, evaluation time.Duration, config object, ruleFiles ...string) prometheus {
+	t.Helper()
+	var quickRules []string
+	for _, path := range ruleFiles {
+		quickRules = append(quickRules, write(t, groupInterval.ReplaceAllString(read(t, path), "$1 "+evaluation.String())))
+	}
+	config["rule_files"] = quickRules
 	config["global"] = object{"scrape_interval": "1s", "evaluation_interval": "1s"}
 	address := "127.0.0.1:" + reservePort(t)
-	p := prometheus{start(t, prometheusBinary(t), "--config.file="+write(t, encode(t, config)), "--web.listen-address="+address, "--storage.tsdb.path="+t.TempDir()), address}
+	command := append([]string{prometheusBinary(t), "--config.file=" + write(t, encode(t, config)), "--web.listen-address=" + address}, flags...)
+	p := prometheus{start(t, command...), address}
 	awaitReady(t, address, p.Process)
 	return p
 }

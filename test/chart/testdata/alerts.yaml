@@ -8,10 +8,10 @@
 FettleNoLeader:
   - name: every replica follows
     series: {'fettle_controller_leading{instance="a"}': 1x9 0x90, 'fettle_controller_leading{instance="b"}': 0x100}
-    firesAt: 15
+    firesAt: 20
   - name: every replica is gone
     series: {'fettle_controller_leading{instance="a"}': 1x9 stale}
-    firesAt: 15
+    firesAt: 20
   - name: another replica takes over
     series: {'fettle_controller_leading{instance="a"}': 1x9 stale, 'fettle_controller_leading{instance="b"}': 0x11 1x90}
 FettleControllerUnreachable:
@@ -47,7 +47,7 @@ FettleAgentsSilent:
 FettleFleetVerdictSuspended:
   - name: many agents stop
     series: {'fettle_fleet_verdict{instance="a",verdict="Suspended"}': 0x9 1x90, 'fettle_fleet_overridden{instance="a"}': 0x100}
-    firesAt: 15
+    firesAt: 20
     labels: {verdict: Suspended}
   - name: an operator sets the verdict
     series: {'fettle_fleet_verdict{instance="a",verdict="Suspended"}': 1x100, 'fettle_fleet_overridden{instance="a"}': 1x100}
@@ -56,7 +56,7 @@ FettleFleetVerdictSuspended:
 FettleFleetVerdictBlind:
   - name: the watch hangs
     series: {'fettle_fleet_verdict{instance="a",verdict="Blind"}': 1x100}
-    firesAt: 5
+    firesAt: 10
     labels: {verdict: Blind}
   - name: the API server restarts
     series: {'fettle_fleet_verdict{verdict="Blind"}': 1x3 0x97, 'fettle_fleet_verdict{verdict="Normal"}': 0x3 1x97}
@@ -101,7 +101,7 @@ FettleNodesTainted:
 FettleTaintLimitReached:
   - name: a rule spares nodes
     series: {'fettle_rule_nodes{instance="a",rule="r",state="spared"}': 2x100, 'fettle_rule_info{instance="a",rule="r",dry_run="false"}': 1x100}
-    firesAt: 5
+    firesAt: 10
     labels: {rule: r, state: spared}
   - name: the rule is in dry run
     series: {'fettle_rule_nodes{instance="a",rule="r",state="spared"}': 2x100, 'fettle_rule_info{instance="a",rule="r",dry_run="true"}': 1x100}
@@ -243,7 +243,7 @@ FettleRepairStorm:
       'fettle_repair_storm{repair_policy="p",repair_rule="b"}': 0x100
       'fettle_repair_policy_state{repair_policy="p",state="DryRun"}': 0x100
       'fettle_repair_policy_state{repair_policy="q",state="DryRun"}': 1x100
-    firesAt: 5
+    firesAt: 10
     labels: {repair_policy: p, repair_rule: a}
   - name: the policy is in dry run
     series: {'fettle_repair_storm{repair_policy="p",repair_rule="a"}': 1x100, 'fettle_repair_policy_state{repair_policy="p",state="DryRun"}': 1x100}
@@ -254,29 +254,29 @@ FettleNodesQuarantined:
       'fettle_maintenances{phase="Quarantined"}': 1x100
   - name: a repair fails
     series: {'fettle_maintenances{phase="Quarantined"}': 0x9 1x90}
-    firesAt: 15
+    firesAt: 20
   - name: a node is on hold
     series: {'fettle_maintenances{phase="Quarantined"}': 0x100, 'fettle_maintenances{phase="OnHold"}': 1x100}
 FettleRepairNeedsApproval:
   - name: the policy has the mode Approve
     series: {'fettle_maintenances_waiting{reason="Approval"}': 2x100}
-    firesAt: 5
+    firesAt: 10
     labels: {reason: Approval}
   - name: a rollout has failed on the node
     series: {'fettle_maintenances_waiting{reason="RolloutFailed"}': 1x100}
-    firesAt: 5
+    firesAt: 10
     labels: {reason: RolloutFailed}
   - name: it is approved at once, and waits for a window
     series: {'fettle_maintenances_waiting{reason="Approval"}': 1x2 stale, 'fettle_maintenances_waiting{reason="WindowClosed"}': _x3 1x97}
 FettleUrgentRepairWaiting:
   - name: the reason changes during the wait
     series: {'fettle_urgent_repair_wait_seconds{reason="BudgetSpent"}': 30+60x32 stale, 'fettle_urgent_repair_wait_seconds{reason="MaxActive"}': _x33 2010+60x60}
-    firesAt: 35
+    firesAt: 40
   - name: the fault has a shared cause
     series: {'fettle_urgent_repair_wait_seconds{reason="SharedCause"}': 2000+60x100, 'fettle_repair_shared_cause_nodes{repair_policy="p",repair_rule="r"}': 3x100}
   - name: a job stays on a broken node after the cure of its incident
     series: {'fettle_urgent_repair_wait_seconds{reason="SharedCause"}': 2000+60x100}
-    firesAt: 5
+    firesAt: 10
   - name: the repair starts after 20 minutes
     series: {'fettle_urgent_repair_wait_seconds{reason="BudgetSpent"}': 0+60x20 stale}
 FettleMaintenanceWaitsForProtectedPods:
@@ -332,6 +332,12 @@ FettleMaintenanceStuck:
       'fettle_maintenances_waiting{reason="AwaitsProvider"}': 1x100
     firesAt: 15
     labels: {phase: Waiting, reason: BudgetSpent}
+  - name: the provider takes over a day, and FettleTicket is disabled
+    series: {'fettle_maintenance_phase_age_seconds{phase="Working",reason="AwaitsProvider"}': 85830+60x100}
+    firesAt: 25
+    labels: {phase: Working, reason: AwaitsProvider}
+  - name: the provider takes over a day, and the node has a ticket
+    series: {'fettle_maintenance_phase_age_seconds{phase="Working",reason="AwaitsProvider"}': 85830+60x100, 'fettle_ticket{node="a"}': _x11 1x90}
   - name: a long queue moves
     series: {'fettle_maintenance_phase_age_seconds{phase="Waiting",reason="BudgetSpent"}': 7230+60x100, 'fettle_maintenances{phase="Working"}': 1x40 0x3 1x60}
   - name: the waits are intended
@@ -346,7 +352,7 @@ FettleNodeUnhealthy:
     series:
       'fettle_ticket{node="a"}': 1x100
       'fettle_condition_status{node="b",type="fettle.dev/Healthy",status="False"}': 1x100
-    firesAt: 5
+    firesAt: 10
     labels: {node: b, type: fettle.dev/Healthy, status: "False"}
   - name: the node has a ticket
     series:
@@ -357,7 +363,7 @@ FettleNodeUnhealthy:
       'fettle_condition_status{node="a",type="fettle.dev/Healthy",status="False"}': 0x9 1x90
       'fettle_condition_status{node="a",type="fettle.dev/NetworkReady",status="False"}': 0x9 1x90
       'fettle_condition_status{node="b",type="fettle.dev/Healthy",status="False"}': 0x100
-    firesAt: 15
+    firesAt: 20
     labels: {node: a, type: fettle.dev/Healthy, status: "False"}
   - name: the node recovers soon
     series: {'fettle_condition_status{node="a",type="fettle.dev/Healthy",status="False"}': 1x3 0x97}
@@ -444,14 +450,14 @@ FettleTicket:
       'fettle_series_omitted{instance="a"}': 0x19 stale
       'fettle_ticket{instance="b",pod="b",node="gpu",reason="FanFailed",part="FAN3"}': _x50 1x19 stale
       'fettle_series_omitted{instance="b"}': _x50 0x50
-    firesAt: 5
+    firesAt: 10
     endsAt: 70
     labels: {node: gpu, reason: FanFailed, part: FAN3}
   - name: a gap neither delays the alert nor revives it
     series:
       'fettle_ticket{node="gpu",reason="FanFailed"}': 1x1 stale 1x16 stale
       'fettle_series_omitted': 0x1 stale 0x17 stale
-    firesAt: 5
+    firesAt: 10
     endsAt: 20
     labels: {node: gpu, reason: FanFailed}
   - name: a dead node is quarantined later
@@ -459,7 +465,7 @@ FettleTicket:
       'fettle_ticket{node="gpu",reason="NotReady"}': 1x19 stale
       'fettle_ticket{node="gpu",reason="new mainboard"}': _x20 1x19 stale
       'fettle_series_omitted': 0x100
-    firesAt: 5
+    firesAt: 10
     endsAt: 40
     labels: {node: gpu, reason: NotReady}
   - name: the fault turns out to be an incident before the alert fires
@@ -467,7 +473,7 @@ FettleTicket:
       'fettle_ticket{node="gpu",reason="XidFatal",ticket_group="gpu"}': 1x2 stale
       'fettle_ticket{node="gpu",reason="XidFatal",ticket_group="incident"}': _x3 1x16 stale
       'fettle_series_omitted': 0x100
-    firesAt: 8
+    firesAt: 13
     endsAt: 20
     labels: {node: gpu, reason: XidFatal, ticket_group: incident}
   - name: the node returns at once
@@ -475,7 +481,7 @@ FettleTicket:
 FettleTicketsOmitted:
   - name: the leader changes while there are too many tickets
     series: {'fettle_series_omitted{metric="fettle_ticket"}': 7x19 stale _ 7x17 0x60}
-    firesAt: 5
+    firesAt: 10
     endsAt: 40
   - name: only faults are omitted
     series: {'fettle_series_omitted{metric="fettle_ticket"}': 0x100, 'fettle_series_omitted{metric="fettle_open_fault"}': 7x100}

@@ -1,9 +1,10 @@
 groups:
   - name: fettle-controller
+    interval: 30s
     rules:
       - alert: FettleNoLeader
         expr: absent(fettle_controller_leading == 1)
-        for: 5m
+        for: 10m
         labels: {severity: critical}
         annotations:
           summary: No Fettle controller leads

@@ -1,6 +1,7 @@
 # The rules drop instance and pod, so that an alert stays the same when another replica leads.
 groups:
   - name: fettle-fleet
+    interval: 30s
     rules:
       - alert: FettleAgentsSilent
         expr: |-
@@ -19,7 +20,7 @@ groups:
       # An operator who overrides the fleet state knows about it.
       - alert: FettleFleetVerdictSuspended
         expr: max without (instance, pod) (fettle_fleet_verdict{verdict="Suspended"} == 1 unless ignoring (verdict) fettle_fleet_overridden == 1)
-        for: 5m
+        for: 10m
         labels: {severity: critical}
         annotations:
           summary: Too many Fettle agents stopped at once
@@ -29,7 +30,7 @@ groups:
           runbook_url: https://github.com/fettle-dev/fettle/blob/main/docs/operations/runbooks.md#fettlefleetverdictsuspended
       - alert: FettleFleetVerdictBlind
         expr: max without (instance, pod) (fettle_fleet_verdict{verdict="Blind"}) == 1
-        for: 5m
+        for: 10m
         labels: {severity: critical}
         annotations:
           summary: The Fettle controller cannot observe heartbeats
@@ -73,7 +74,7 @@ groups:
           runbook_url: https://github.com/fettle-dev/fettle/blob/main/docs/operations/runbooks.md#fettlenodestainted
       - alert: FettleTaintLimitReached
         expr: max without (instance, pod) (fettle_rule_nodes{state="spared"} > 0 unless on (instance, rule) fettle_rule_info{dry_run="true"})
-        for: 5m
+        for: 10m
         labels: {severity: critical}
         annotations:
           summary: Failing nodes still get pods

@@ -1,10 +1,11 @@
 # These rules read the metrics of the agents. The scrape job adds the label node.
 groups:
   - name: fettle-nodes
+    interval: 30s
     rules:
       - alert: FettleNodeUnhealthy
         expr: fettle_condition_status{type="fettle.dev/Healthy",status="False"} == 1 unless on (node) ALERTS{alertname="FettleTicket"}
-        for: 5m
+        for: 10m
         labels: {severity: warning}
         annotations:
           summary: A node is unhealthy

@@ -1,6 +1,7 @@
 # The rules drop instance and pod, so that an alert stays the same when another replica leads.
 groups:
   - name: fettle-repair
+    interval: 30s
     rules:
       - alert: FettleRepairHalted
         expr: max without (instance, pod, state) (fettle_repair_policy_state{state="Halted"}) == 1
@@ -65,7 +66,7 @@ groups:
         expr: |-
           max without (instance, pod) (fettle_repair_storm) == 1
           unless on (repair_policy) fettle_repair_policy_state{state="DryRun"} == 1
-        for: 5m
+        for: 10m
         labels: {severity: warning}
         annotations:
           summary: One fault is on too many nodes
@@ -75,7 +76,7 @@ groups:
           runbook_url: https://github.com/fettle-dev/fettle/blob/main/docs/operations/runbooks.md#fettlerepairstorm
       - alert: FettleNodesQuarantined
         expr: max without (instance, pod, phase) (fettle_maintenances{phase="Quarantined"}) > 0 unless on () ALERTS{alertname="FettleTicket"}
-        for: 5m
+        for: 10m
         labels: {severity: warning}
         annotations:
           summary: Nodes are quarantined
@@ -85,7 +86,7 @@ groups:
           runbook_url: https://github.com/fettle-dev/fettle/blob/main/docs/operations/runbooks.md#fettlenodesquarantined
       - alert: FettleRepairNeedsApproval
         expr: max without (instance, pod) (fettle_maintenances_waiting{reason=~"Approval|RolloutFailed|CordonedByOthers"}) > 0
-        for: 5m
+        for: 10m
         labels: {severity: warning}
         annotations:
           summary: Repairs wait for approval
@@ -93,7 +94,8 @@ groups:
             {{ $value }} repair(s) wait for approval, with the reason {{ $labels.reason }}.
             Run: kubectl fettle repairs list
           runbook_url: https://github.com/fettle-dev/fettle/blob/main/docs/operations/runbooks.md#fettlerepairneedsapproval
-      # Not stuck: a hold, a wait that is intended or has its own alert, and a queue that other Maintenances are working off.
+      # Not stuck: a hold, a wait that is intended or has its own alert, and a queue that other Maintenances are working off. A
+      # wait for the provider has a ticket after a day.
       - alert: FettleMaintenanceStuck
         expr: |-
           max without (instance, pod) (
@@ -108,6 +110,7 @@ groups:
                 or fettle_maintenance_phase_age_seconds{reason="FinishingJobs"}
               )
             )
+            or (fettle_maintenance_phase_age_seconds{reason="AwaitsProvider"} > 86400 unless on () ALERTS{alertname="FettleTicket"})
           )
         for: 15m
         labels: {severity: warning}
@@ -124,7 +127,7 @@ groups:
             fettle_urgent_repair_wait_seconds
             unless (fettle_urgent_repair_wait_seconds{reason="SharedCause"} and on () fettle_repair_shared_cause_nodes > 0)
           ) > 1800
-        for: 5m
+        for: 10m
         labels: {severity: warning}
         annotations:
           summary: A broken node is not being repaired

@@ -1,6 +1,7 @@
 # The rules drop instance and pod, so that an alert stays the same when another replica leads.
 groups:
   - name: fettle-rollouts
+    interval: 30s
     rules:
       - alert: FettleRolloutHalted
         expr: max without (instance, pod) (nodewright_rollout_should_stop) == 1

@@ -1,6 +1,10 @@
 # Other rules leave out the nodes that have a ticket. They read ALERTS for that, so they cover these nodes if FettleTicket is disabled.
+#
+# Alertmanager resolves an alert after four minutes without a message. To outlast a restart of Prometheus, each group has a short
+# interval, and each rule has a `for` of one minute, or else of at least ten: Prometheus restores the state only of those.
 groups:
   - name: fettle-tickets
+    interval: 15s
     rules:
       # The rule reads its own last result. An alert that fires keeps its labels while its node has any ticket, and every alert
       # stays while no leader reports the tickets.
@@ -11,7 +15,7 @@ groups:
             or (ALERTS{alertname="FettleTicket"} unless on () fettle_series_omitted)
           )
           or on (node) max without (instance, pod) (fettle_ticket)
-        for: 5m
+        for: 10m
         labels: {severity: warning}
         annotations:
           summary: A node waits for a technician
@@ -21,7 +25,7 @@ groups:
           runbook_url: https://github.com/fettle-dev/fettle/blob/main/docs/operations/runbooks.md#fettleticket
       - alert: FettleTicketsOmitted
         expr: max without (instance, pod, metric) (last_over_time(fettle_series_omitted{metric="fettle_ticket"}[5m])) > 0
-        for: 5m
+        for: 10m
         labels: {severity: critical}
         annotations:
           summary: There are too many tickets to alert on each
