@@ -99,6 +99,6 @@ var Waits = reasons.Table{
 	{Name: DeletingNode, Severity: reasons.Info, Description: "`replace` is deleting the Node", Action: "if this lasts, see the controller's log"},
 	{Name: AwaitsTermination, Severity: reasons.Info, Description: "`replace` has deleted the Node, and Karpenter has not terminated the instance yet", Action: "wait, or see Karpenter's log"},
 	{Name: LabelingNode, Severity: reasons.Info, Description: "`provider` is setting its label", Action: "if this lasts, see the controller's log"},
-	{Name: AwaitsProvider, Severity: reasons.Info, Description: "the cloud provider has the request, and can take weeks", Action: "wait, or ask the provider"},
+	{Name: AwaitsProvider, Severity: reasons.Info, Description: "the cloud provider has the request, and can take weeks; the node has a ticket after a day", Action: "wait, or ask the provider; start an instance that it has left stopped"},
 	{Name: planner.AwaitsHealth, Severity: reasons.Info, Description: "the node has not passed the verification yet", Action: "wait, or fix what the message names"},
 }

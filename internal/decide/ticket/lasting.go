@@ -13,7 +13,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/reasons/builtin"
 )
 
-// LongWait is how long a repair may wait for jobs that may never end before a person is asked.
+// LongWait is how long a repair may wait for a provider, or for jobs that may never end, before a person is asked.
 const LongWait = 24 * time.Hour
 
 // Lasting returns the faults of a node that have lasted view.TicketAfter, and that no repair attends to. The oldest comes first. The

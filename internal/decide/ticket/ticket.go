@@ -19,10 +19,10 @@ import (
 // ReasonDead is the reason of a node whose kubelet and agent are silent.
 const ReasonDead = "NotReady"
 
-// Ticket is a node that is quarantined, is dead, or has a Lasting fault.
+// Ticket is a node that is quarantined, is dead, has a Lasting fault, or is LongWithProvider.
 type Ticket struct {
 	Node string
-	// Since is when the node was quarantined or died, or when its fault began.
+	// Since is when the node was quarantined or died, when its fault began, or when the provider was asked.
 	Since time.Time
 	// Reason and Parts are those of the fault that opened the ticket, whatever the node reports now. A requested quarantine
 	// without a fault has the reason of the request.
@@ -32,7 +32,7 @@ type Ticket struct {
 	Incident harm.Onset
 	// Quarantine is the oldest one of the node, or nil.
 	Quarantine *fettlev1alpha1.Maintenance
-	// Repair is that quarantine, or the repair that waits although the fault lasts, or nil.
+	// Repair is that quarantine, or the Maintenance that waits although the fault lasts, or nil.
 	Repair *fettlev1alpha1.Maintenance
 	Dead   bool
 	// Health is zero if the Node was deleted.
@@ -78,7 +78,9 @@ func List(f Fleet, now time.Time) (all []Ticket) {
 		}
 	}
 	for node, h := range health {
-		if since := DeadSince(h, f.History[node], now); !since.IsZero() {
+		if m := LongWithProvider(f.History[node], now); m != nil {
+			all = append(all, ofMaintenance(m, maintenance.Current(m).LabelTime.Time, h))
+		} else if since := DeadSince(h, f.History[node], now); !since.IsZero() {
 			all = append(all, Ticket{Node: node, Since: since, Reason: ReasonDead, Health: h, Dead: true})
 		} else if faults := Lasting(h, f.History[node], now); len(faults) > 0 {
 			all = append(all, ofFault(faults[0], h, f.History[node]))
@@ -91,10 +93,13 @@ func List(f Fleet, now time.Time) (all []Ticket) {
 }
 
 func ofQuarantine(m *fettlev1alpha1.Maintenance, h maintenance.Health) Ticket {
-	t := Ticket{
-		Node: m.Spec.NodeName, Since: cmp.Or(m.Status.EndTime, &m.CreationTimestamp).Time, Reason: m.Spec.Reason,
-		Incident: repair.IncidentOf(m), Quarantine: m, Repair: m, Health: h,
-	}
+	t := ofMaintenance(m, cmp.Or(m.Status.EndTime, &m.CreationTimestamp).Time, h)
+	t.Quarantine = m
+	return t
+}
+
+func ofMaintenance(m *fettlev1alpha1.Maintenance, since time.Time, h maintenance.Health) Ticket {
+	t := Ticket{Node: m.Spec.NodeName, Since: since, Reason: m.Spec.Reason, Incident: repair.IncidentOf(m), Repair: m, Health: h}
 	if fault := maintenance.FaultOf(maintenance.WithoutSilenced(m, h)); fault != nil {
 		t.Reason = maintenance.FaultName(fault)
 		t.Parts = fault.Subjects
@@ -123,6 +128,18 @@ func DeadSince(h maintenance.Health, history []*fettlev1alpha1.Maintenance, now 
 	}
 	since, _ := h.SilentSince()
 	return since
+}
+
+// LongWithProvider returns the Maintenance that has waited LongWait for the provider, or nil. Neither a node that is down nor a label
+// that stays shows that the provider still works. The wait goes on, and a quarantined node has its own ticket.
+func LongWithProvider(history []*fettlev1alpha1.Maintenance, now time.Time) *fettlev1alpha1.Maintenance {
+	at := slices.IndexFunc(history, func(m *fettlev1alpha1.Maintenance) bool {
+		return maintenance.IsWithProvider(m) && now.Sub(maintenance.Current(m).LabelTime.Time) >= LongWait
+	})
+	if at < 0 || slices.ContainsFunc(history, (*fettlev1alpha1.Maintenance).Quarantines) {
+		return nil
+	}
+	return history[at]
 }
 
 // InIncident reports whether Incident is set.

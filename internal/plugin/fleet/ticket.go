@@ -28,6 +28,7 @@ const Deleted Verdict = "Deleted"
 const (
 	awaitsTechnician   = "technician"
 	awaitsVerification = "verification"
+	awaitsProvider     = "provider"
 )
 
 // Ticket is what a technician or a cloud provider needs to repair a node.
@@ -40,7 +41,7 @@ type Ticket struct {
 	State Verdict   `json:"state"`
 	// Open is true if neither a cordon nor a taint of Fettle keeps new jobs off the node.
 	Open bool `json:"open"`
-	// QuarantinedSince is set during a quarantine. WaitsFor is set for every listed node: technician, pods or verification.
+	// QuarantinedSince is set during a quarantine. WaitsFor is set for every listed node: technician, pods, verification or provider.
 	QuarantinedSince time.Time `json:"quarantinedSince,omitzero"`
 	WaitsFor         string    `json:"waitsFor,omitempty"`
 	SafeToSwitchOff  Safety    `json:"safeToSwitchOff"`
@@ -48,6 +49,8 @@ type Ticket struct {
 	DeadSince time.Time `json:"deadSince,omitzero"`
 	// FaultySince replaces both for a node that is listed because a fault has lasted without a repair.
 	FaultySince time.Time `json:"faultySince,omitzero"`
+	// WithProviderSince replaces them for a node that is listed because its provider has had the request for long.
+	WithProviderSince time.Time `json:"withProviderSince,omitzero"`
 
 	// These identify the host as it was at the latest fault.
 	ProviderID    string                    `json:"providerID,omitempty"`
@@ -81,9 +84,9 @@ type Ticket struct {
 	AutoRelease bool `json:"autoRelease,omitempty"`
 }
 
-// WaitsSince returns when the node was quarantined, died or became faulty, or zero if it is not listed.
+// WaitsSince returns when the node was quarantined, died, became faulty or went to its provider, or zero if it is not listed.
 func (t *Ticket) WaitsSince() time.Time {
-	return cmp.Or(t.QuarantinedSince, t.DeadSince, t.FaultySince)
+	return cmp.Or(t.QuarantinedSince, t.DeadSince, t.FaultySince, t.WithProviderSince)
 }
 
 // Incident is one fault of a node, and what was done about it.
@@ -225,7 +228,9 @@ func (o *Objects) Ticket(node, only string, hints Hints) Ticket {
 	}
 	if health.Node != nil {
 		o.addCurrent(&t, health, history)
-		if since := o.deadSince(health, history); !since.IsZero() && only == "" {
+		if m := ticket.LongWithProvider(history, o.Now); m != nil && only == "" {
+			t.addProviderWait(m, o.incidentOf(m, health))
+		} else if since := o.deadSince(health, history); !since.IsZero() && only == "" {
 			t.addDeath(since)
 		} else if faults := o.lastingFaults(health, history); len(faults) > 0 && only == "" {
 			t.addLasting(faults, health)

@@ -33,6 +33,8 @@ func (t *Ticket) addTasks(history, subjects []*fettlev1alpha1.Maintenance) {
 		task := Task{OpenFault: f}
 		task.Action, task.Diagnosis = treated.advise(f.Reason)
 		switch {
+		case t.WaitsFor == awaitsProvider:
+			task.Action = t.providerAdvice()
 		case task.Action != "":
 		case t.Current != nil && !t.Current.Ready:
 			task.Action = downNodeFix

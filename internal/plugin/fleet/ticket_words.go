@@ -173,6 +173,9 @@ func (t *Ticket) NextSteps() []NextStep {
 	if !t.DeadSince.IsZero() {
 		all = append(all, NextStep{Purpose: "The ticket ends when the node reports again."})
 	}
+	if !t.WithProviderSince.IsZero() {
+		all = append(all, NextStep{Purpose: "Fettle keeps waiting. The ticket ends when the node is back from the provider."})
+	}
 	if !t.FaultySince.IsZero() {
 		all = append(all, NextStep{Purpose: "The ticket ends when the fault does, or when a repair starts."})
 	}
