@@ -66,7 +66,7 @@ spec:
         + ' but no other conditions; changed: ' + variables.changedConditions.join(', ')
 ---
 # An agent may write only the status of its own Host. The controller sets the condition types listed there to Unknown when
-# the agent stops reporting, so they must be types that the agent may write itself.
+# the agent stops reporting, so they must be types that the agent may write itself. The plugin trusts status.workloads.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
@@ -95,6 +95,9 @@ spec:
     - expression: object.metadata.name == variables.node
       reason: Forbidden
       messageExpression: "'the agent of node ' + variables.node + ' may not write to host ' + object.metadata.name"
+    - expression: object.?status.?workloads.orValue([]) == oldObject.?status.?workloads.orValue([])
+      reason: Forbidden
+      message: an agent may not change status.workloads, which the controller writes
     - expression: size(variables.foreign) == 0
       reason: Forbidden
       messageExpression: >-

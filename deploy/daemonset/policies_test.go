@@ -48,6 +48,7 @@ func TestPolicies(t *testing.T) {
 	t.Run("node status", func(t *testing.T) { testNodeStatus(t, f) })
 	t.Run("conditions", func(t *testing.T) { testConditions(t, f) })
 	t.Run("condition types of a host", func(t *testing.T) { testConditionTypes(t, f) })
+	t.Run("workloads of a host", func(t *testing.T) { testWorkloads(t, f) })
 	t.Run("HostWork spec", func(t *testing.T) { testHostWorkSpec(t, f) })
 	t.Run("silences", func(t *testing.T) { testSilences(t, f) })
 	t.Run("a large node", func(t *testing.T) { testLargeNode(t, f) })
@@ -153,6 +154,36 @@ func testConditions(t *testing.T, f *fixture) {
 			}
 		})
 	}
+}
+
+// testWorkloads checks that an agent cannot change the workloads of its Host, and that another client's entries do not block it.
+func testWorkloads(t *testing.T, f *fixture) {
+	const path = "/apis/fettle.dev/v1alpha1/hosts/a/status"
+	names := func(workloads ...string) write {
+		list := []any{}
+		for _, name := range workloads {
+			list = append(list, object{
+				"workload": object{"namespace": "team", "kind": "Job", "name": name}, "check": "gpu-xid", "reason": "XidFatal", "start": "2027-01-01T00:00:00Z",
+			})
+		}
+		return write{"PATCH", path, mergePatch, object{"status": object{"workloads": list}}}
+	}
+	rejects := func(writes ...write) {
+		t.Helper()
+		for _, user := range []string{boundToA, podOnA} {
+			for _, w := range writes {
+				assertRejected(t, f.agents[user], w, "status.workloads")
+			}
+			assertAllowed(t, f.agents[user], f.ownWrites("a")["apply its host's status"])
+		}
+	}
+	rejects(names("innocent"))
+
+	_, err := f.Kubectl(t.Context(), "patch", "hosts.fettle.dev/a", "--subresource=status", "--type=merge",
+		`--patch={"status":{"workloads":[{"workload":{"namespace":"team","kind":"Job","name":"train"},"check":"gpu-xid","reason":"XidFatal","start":"2027-01-01T00:00:00Z"}]}}`)
+	must.NoError(t, err)
+	rejects(names("innocent"), names("train", "innocent"), names(), write{"PATCH", path, mergePatch, object{"status": nil}})
+	assertAllowed(t, f.agents[boundToA], names("train"))
 }
 
 // testConditionTypes checks which condition types an agent may list in its Host. The controller sets these to Unknown

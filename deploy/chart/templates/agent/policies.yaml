@@ -76,7 +76,7 @@ spec:
   validationActions: [Deny]
 ---
 # An agent may write only the status of its own Host. The controller sets the condition types listed there to Unknown when
-# the agent stops reporting, so they must be types that the agent may write itself.
+# the agent stops reporting, so they must be types that the agent may write itself. The plugin trusts status.workloads.
 {{- /* It compares the node's name but not its UID: after a Node is recreated, a pod's token has the old UID until it is renewed. */}}
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
@@ -107,6 +107,9 @@ spec:
     - expression: object.metadata.name == variables.node
       reason: Forbidden
       messageExpression: "'the agent of node ' + variables.node + ' may not write to host ' + object.metadata.name"
+    - expression: object.?status.?workloads.orValue([]) == oldObject.?status.?workloads.orValue([])
+      reason: Forbidden
+      message: an agent may not change status.workloads, which the controller writes
     - expression: size(variables.foreign) == 0
       reason: Forbidden
       messageExpression: >-
