@@ -14,12 +14,16 @@ repairPolicy:
         - reboot: {}
         - &report
           provider: {label: cloud.google.com/fault-behavior, value: unspecified, faultAnnotation: cloud.google.com/fault-description}
+    gpu-row-remap:
+      steps: [{reboot: {}}, *report]
     # These rules exist with hardwareService.enabled. The first two let jobs finish.
     service-part:
       steps: [*report]
     service-reboot:
       steps: [{reboot: {}}, *report]
     service-host:
+      steps: [*report]
+    service-disk:
       steps: [*report]
     # GKE's device plugin keeps withholding a GPU after a restart of the kubelet.
     gpu-device-plugin:

@@ -18,10 +18,14 @@ repairPolicy:
           provider: {label: sagemaker.amazonaws.com/node-health-status, value: UnschedulablePendingReboot}
           timeout: 6h
         - *replace
+    gpu-row-remap:
+      steps: [{reboot: {}}, *replace]
     # These rules exist with hardwareService.enabled. The first two let jobs finish.
     service-part:
       steps: [*replace]
     service-reboot:
       steps: [*reboot, *replace]
     service-host:
+      steps: [*replace]
+    service-disk:
       steps: [*replace]
