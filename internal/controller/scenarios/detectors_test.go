@@ -43,6 +43,7 @@ func withDetectors(t *testing.T, scenario func(*gpuFleet, detector)) {
 
 // useDetectorRecipe applies the guide's values, after replacing pairs of old and new strings.
 func (g *gpuFleet) useDetectorRecipe(replace ...string) {
+	replace = append(replace, "mode: DryRun", "mode: Automatic")
 	replace = append(replace, "fettle.dev/AgentReady,", "") // simulated agents do not check themselves
 	g.setValues(strings.NewReplacer(replace...).Replace(manual.YAML(g.t, "docs/guides/repair.md", "Use another detector")))
 }
