@@ -16,6 +16,8 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/decide/ticket"
+	plugin "github.com/fettle-dev/fettle/internal/plugin/fleet"
 	"github.com/fettle-dev/fettle/test/must"
 	"github.com/fettle-dev/fettle/test/programs"
 	"github.com/fettle-dev/fettle/test/simcluster"
@@ -104,6 +106,35 @@ func (c *cloud) report(fault fettlev1alpha1.HostCheck, i int) {
 	c.t.Helper()
 	c.fail(fault, i)
 	c.within(repairTime, c.history(c.Name(i), withProvider))
+}
+
+// hasProviderTicket checks that the ticket list, the alert and the status agree that the first node waits for its provider.
+func (c *cloud) hasProviderTicket(reason, advice string) check {
+	return func(ctx context.Context) error {
+		o, err := c.loader.Load(ctx, plugin.StatusParts|plugin.TicketParts)
+		if err != nil {
+			return err
+		}
+		tickets := o.Tickets(plugin.Hints{}).Tickets
+		alerts := ticket.List(ticket.Fleet{Nodes: o.Nodes, Hosts: o.Hosts, History: plugin.History(o.Maintenances)}, o.Now)
+		if len(tickets) != 1 || len(alerts) != 1 {
+			return fmt.Errorf("got %d tickets and %d alerts, want one of each", len(tickets), len(alerts))
+		}
+		t := tickets[0]
+		problems := o.Status(plugin.Hints{}).Problems
+		pointsToTicket := func(p plugin.Problem) bool {
+			return p.Reason == "AwaitsProvider" && strings.HasSuffix(p.Command, "ticket "+c.Name(0))
+		}
+		switch {
+		case t.WaitsFor != "provider" || len(t.Tasks) != 1 || t.Tasks[0].Reason != reason || !strings.HasPrefix(t.Tasks[0].Action, advice):
+			return fmt.Errorf("the ticket waits for %q, and has the tasks %+v", t.WaitsFor, t.Tasks)
+		case alerts[0].Reason != reason || !alerts[0].Since.Equal(t.WaitsSince()):
+			return fmt.Errorf("the alert has %s since %s, but the ticket %s since %s", alerts[0].Reason, alerts[0].Since, reason, t.WaitsSince())
+		case !slices.ContainsFunc(problems, pointsToTicket):
+			return fmt.Errorf("the status does not point to the ticket: %+v", problems)
+		}
+		return nil
+	}
 }
 
 func (g *gpuFleet) deleteNode(i int) {

@@ -14,15 +14,17 @@ import (
 )
 
 const (
-	providerWorked   = "Succeeded/Verified provider=Succeeded"
-	providerReplaced = "Succeeded/NodeReplaced provider=Succeeded"
-	providerFailed   = "Quarantined/StepsFailed provider=Failed"
-	reportsToGKE     = "[{provider: {label: cloud.google.com/fault-behavior, value: SDC}}]"
+	providerWorked      = "Succeeded/Verified provider=Succeeded"
+	providerReplaced    = "Succeeded/NodeReplaced provider=Succeeded"
+	providerFailed      = "Quarantined/StepsFailed provider=Failed"
+	providerNotVerified = "Quarantined/StepsFailed provider=NotVerified"
+	reportsToGKE        = "[{provider: {label: cloud.google.com/fault-behavior, value: SDC}}]"
 )
 
 func TestProviderOnGKE(t *testing.T) {
 	t.Parallel()
 	remembered := fleet.Failure("gpu-xid", "XidFatal", fleet.GPUAddress(1))
+	machineCheck := fleet.Failure("kernel-log", "HardwareError")
 	fleetSetup{gpuNodes: 4}.onCloud(t, "gke", "", map[string]func(*cloud){
 		"the drained node returns much later with another GPU": func(c *cloud) {
 			unblock := c.blockDrain(c.Name(0))
@@ -33,9 +35,51 @@ func TestProviderOnGKE(t *testing.T) {
 			c.endRequest(0)
 			c.after(10 * time.Minute)
 			c.powerOff(0)
-			c.after(time.Duration(tier.Scale(2, 15*24))*time.Hour, c.is(withProvider), c.tickets().none())
+			c.after(23*time.Hour, c.is(withProvider), c.tickets().none())
+			c.after(time.Duration(tier.Scale(1, 15*24))*time.Hour, c.is(withProvider), c.hasProviderTicket("XidFatal", "start the instance"))
 			c.service(remembered, 0)
-			c.within(repairTime, c.is(providerWorked), c.closed().none(), c.asked("XID"))
+			c.within(repairTime, c.is(providerWorked), c.closed().none(), c.asked("XID"), c.tickets().none())
+		},
+		"a request whose label stays gets a ticket after a day, and the wait goes on": func(c *cloud) {
+			c.request(c.Name(0), reportsToGKE)
+			c.after(25*time.Hour, c.is(withProvider), c.labelIs("SDC"), c.hasProviderTicket("test", "ask the provider"))
+		},
+		"a repair of the same host ends a machine check, also with a new leader": func(c *cloud) {
+			c.report(machineCheck, 0)
+			c.endRequest(0)
+			c.leader.Stop()
+			must.NoError(c.t, c.Reboot(c.t.Context(), 0, bootTime, machineCheck.Check))
+			c.startLeader()
+			c.within(repairTime, c.is(providerWorked), c.closed().none(), c.tickets().none())
+		},
+		"a repair ends no fault of an unchanged GPU together with a machine check": func(c *cloud) {
+			c.report(machineCheck, 0)
+			c.fail(remembered, 0)
+			c.after(time.Minute)
+			c.endRequest(0)
+			must.NoError(c.t, c.Reboot(c.t.Context(), 0, bootTime, machineCheck.Check, remembered.Check))
+			c.after(repairTime, c.closed().are(0), c.shows("host/"+c.Name(0), "{.status.faults[?(@.remembered==true)].reason}", "XidFatal"))
+		},
+		"a machine check on the repaired host ends in a ticket": func(c *cloud) {
+			c.report(machineCheck, 0)
+			c.endRequest(0)
+			must.NoError(c.t, c.Reboot(c.t.Context(), 0, bootTime))
+			c.within(70*time.Minute, c.is(providerNotVerified), c.tickets().are(0))
+		},
+		"a crash under the label ends no machine check, but a new host does": func(c *cloud) {
+			c.report(machineCheck, 0)
+			must.NoError(c.t, c.Reboot(c.t.Context(), 0, bootTime, machineCheck.Check))
+			c.within(3*time.Hour, c.is(providerNotVerified), c.tickets().are(0))
+			c.powerOff(0)
+			for gpu := range 2 {
+				must.NoError(c.t, c.ReplacePart(c.t.Context(), 0, fleet.GPUAddress(gpu)))
+			}
+			c.powerOn(0)
+			c.within(repairTime, c.closed().none(), c.tickets().none())
+		},
+		"a failed array goes to the provider": func(c *cloud) {
+			c.report(fleet.Failure("raid-arrays", "ArrayFailed", "md0"), 0)
+			c.after(time.Minute, c.asked("unspecified"), c.tickets().none())
 		},
 		"a withheld GPU gets a reboot after the jobs": func(c *cloud) {
 			c.startJobs(0)
@@ -68,7 +112,7 @@ func TestProviderOnGKE(t *testing.T) {
 			c.report(remembered, 0)
 			c.endRequest(0)
 			must.NoError(c.t, c.Reboot(c.t.Context(), 0, bootTime, remembered.Check))
-			c.within(repairTime, c.is("Quarantined/StepsFailed provider=NotVerified"), c.tickets().are(0), c.asked("XID"))
+			c.within(repairTime, c.is(providerNotVerified), c.tickets().are(0), c.asked("XID"))
 		},
 		"a failure ends in a ticket, also with a new leader": func(c *cloud) {
 			c.report(failedRemap, 0)
@@ -188,6 +232,13 @@ func TestProviderOnHyperPod(t *testing.T) {
 			c.f.deliverWrites()
 			request := c.request(c.Name(0), reboot)
 			c.after(time.Minute, c.contains(request, "{.status.waitingFor.message}", c.key+"=Schedulable"), c.labelIs(reboots))
+		},
+		"a reboot ends no remembered fault": func(c *cloud) {
+			c.patch("repairpolicy/default", "{rules: [{name: host, when: [{reasons: [HardwareError]}], steps: [{provider: {label: "+c.key+", value: "+reboots+"}}]}]}")
+			c.report(fleet.Failure("kernel-log", "HardwareError"), 0)
+			must.NoError(c.t, c.Reboot(c.t.Context(), 0, bootTime, "kernel-log"))
+			c.endRequest(0)
+			c.within(70*time.Minute, c.is(providerNotVerified))
 		},
 		"a replacement follows a reboot that has not helped": func(c *cloud) {
 			c.report(lostGPU, 0)

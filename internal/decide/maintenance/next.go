@@ -101,6 +101,8 @@ type Step struct {
 	DeletesNode bool
 	// Label has the changes to the Node that a provider step must make now.
 	Label nodemeta.Decision
+	// ReleasesFaults is true if the agent must end its FaultsWithoutPart now, because the provider has repaired the host.
+	ReleasesFaults bool
 	// Recovered is true during the verification while the checks have run again and the fault is gone.
 	Recovered bool
 	// RequeueAfter is when to call Next again if nothing changes; zero means never.

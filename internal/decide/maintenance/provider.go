@@ -10,7 +10,9 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/decide/hoststatus"
 	"github.com/fettle-dev/fettle/internal/decide/nodemeta"
+	"github.com/fettle-dev/fettle/internal/decide/parts"
 	"github.com/fettle-dev/fettle/internal/text"
 )
 
@@ -149,12 +151,18 @@ func (v *view) awaitProvider(a *fettlev1alpha1.Attempt) bool {
 	graceEnds := v.Health.Unobserved.Deadline(a.ProviderIdleTime.Time, providerGrace)
 	graceOver := !v.Now.Before(graceEnds) && v.Evaluated
 	// A provider that has rebooted the node may never remove the label.
-	stopsWaiting := func() bool { return !pending || graceOver || v.isOverdue(a, a.ActionTime.Time) }
+	outOfTime := func() bool { return graceOver || v.isOverdue(a, a.ActionTime.Time) }
+	// A reboot while the label is still set can be a crash.
+	repaired := back && !pending && ReportsHost(step) && !IsCancelled(v.m)
 	message := state
 	switch {
 	case working:
 		a.ProviderIdleTime = nil
-	case back && stopsWaiting():
+	case repaired && v.remembersOldHost() && !outOfTime():
+		message = "the provider has repaired the host; waiting for the agent to end its remembered faults"
+		v.step.ReleasesFaults = v.agentIsCurrent()
+		v.poll()
+	case back && (!pending || outOfTime()):
 		a.VerifyTime = &v.now
 		return true
 	case graceOver && IsCancelled(v.m):
@@ -169,6 +177,21 @@ func (v *view) awaitProvider(a *fettlev1alpha1.Attempt) bool {
 		v.waitFor(fettlev1alpha1.MaintenanceWorking, AwaitsProvider, message)
 	}
 	return v.timeOut(a, a.ActionTime.Time, state)
+}
+
+// FaultsWithoutPart returns the remembered faults that no new serial number of a part can end. host may be nil.
+func FaultsWithoutPart(host *fettlev1alpha1.Host) []fettlev1alpha1.HostFault {
+	return hoststatus.Faults(host, func(f fettlev1alpha1.HostFault) bool {
+		hasIdentity := func(p fettlev1alpha1.Part) bool { return parts.ID(p) != "" }
+		return f.Remembered && !slices.ContainsFunc(parts.Named(host.Status.Hardware, []string{f.Part}), hasIdentity)
+	})
+}
+
+// remembersOldHost reports whether the agent has one of FaultsWithoutPart that it has not found again since the node's return.
+func (v *view) remembersOldHost() bool {
+	return slices.ContainsFunc(FaultsWithoutPart(v.Health.Host), func(f fettlev1alpha1.HostFault) bool {
+		return !f.AwaitsReboot() || !v.agentIsCurrent()
+	})
 }
 
 // providerState describes the request of an attempt, and reports whether to wait for it until the step's timeout.

@@ -69,7 +69,7 @@ func successors(before []fettlev1alpha1.Part, hardware *fettlev1alpha1.HostHardw
 }
 
 // Replaced reports whether changes include a faulty part. One is enough, because a fault such as that of a link names sound parts
-// too. If the fault names none, a new system counts, and so does any new GPU after a fault of the GPUs.
+// too. If the fault names none, a new host counts, and so does any new GPU after a fault of the GPUs.
 func Replaced(e *fettlev1alpha1.Evidence, changes []fettlev1alpha1.PartChange) bool {
 	if e == nil {
 		return false
@@ -80,9 +80,18 @@ func Replaced(e *fettlev1alpha1.Evidence, changes []fettlev1alpha1.PartChange) b
 		})
 	}
 	ofGPUs := slices.ContainsFunc(e.Faults, func(c fettlev1alpha1.HostCheck) bool { return c.Condition == fettlev1alpha1.ConditionGPUReady })
-	return slices.ContainsFunc(changes, func(c fettlev1alpha1.PartChange) bool {
+	return allGPUsChanged(e, changes) || slices.ContainsFunc(changes, func(c fettlev1alpha1.PartChange) bool {
 		return c.Kind == fettlev1alpha1.PartSystem || c.Kind == fettlev1alpha1.PartGPU && ofGPUs
 	})
+}
+
+// allGPUsChanged reports whether a host had GPUs, and has none of them left. A cloud's instance keeps its serial number on a new host.
+func allGPUsChanged(e *fettlev1alpha1.Evidence, changes []fettlev1alpha1.PartChange) bool {
+	gpus := slices.DeleteFunc(slices.Clone(e.OtherParts), func(p fettlev1alpha1.Part) bool { return p.Kind != fettlev1alpha1.PartGPU })
+	remains := func(p fettlev1alpha1.Part) bool {
+		return !slices.ContainsFunc(changes, func(c fettlev1alpha1.PartChange) bool { return c.Kind == p.Kind && c.Old == ID(p) })
+	}
+	return len(gpus) > 0 && !slices.ContainsFunc(gpus, remains)
 }
 
 // DescribeChanges states which parts were replaced, and whether a faulty one was not. It returns "" if there is nothing to state.

@@ -56,6 +56,26 @@ func TestChanges(t *testing.T) {
 	}
 }
 
+func TestOnlyANewHostEndsAFaultThatNamesNoPart(t *testing.T) {
+	for name, tc := range map[string]struct {
+		before, now string
+		replaced    bool
+	}{
+		"all GPUs are new":         {"1,A 2,B", "1,C 2,D", true},
+		"at other addresses":       {"1,A 2,B", "5,C 6,D", true},
+		"one GPU is new":           {"1,A 2,B", "1,C 2,B", false},
+		"the GPUs have only moved": {"1,A 2,B", "1,B 2,A", false},
+		"one GPU is not read yet":  {"1,A 2,B", "1,C 2,B,,Unreadable", false},
+		"the host has had no GPUs": {"", "1,C", false},
+		"the GPUs had no identity": {"1 2", "1,C 2,D", false},
+	} {
+		e := &fettlev1alpha1.Evidence{OtherParts: Of(gpus(tc.before)), Faults: []fettlev1alpha1.HostCheck{{Reason: "HardwareError"}}}
+		if got := Replaced(e, Changes(e, gpus(tc.now), nil, metav1.Time{})); got != tc.replaced {
+			t.Errorf("%s: replaced is %t", name, got)
+		}
+	}
+}
+
 func TestSubjectNamesTheMissingPart(t *testing.T) {
 	if got := Named(gpus("1,B 1,A,,Missing 2,C"), []string{"1", "Fan 3", "/var"}); len(got) != 1 || got[0].Serial != "A" {
 		t.Errorf("got %+v, want only A", got)

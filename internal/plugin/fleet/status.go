@@ -201,8 +201,8 @@ func (o *Objects) addNodes(s *Status, nodes []Node, hints Hints) {
 			faulty = append(faulty, down)
 		case hasTicket[n.Name] && n.Verdict == InMaintenance: // the work is for another fault, or waits for the technician
 			fault := healthFinding(hostOf(byName[n.Name], hosts[n.Name]))
-			if fault.Verdict == "" { // it waits for its provider
-				fault = *n
+			if fault.Verdict == "" {
+				fault = workFinding(*n, maintenances[n.Maintenance])
 			}
 			fault.Name = n.Name
 			faulty = append(faulty, fault)

@@ -5,6 +5,7 @@ import (
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/decide/maintenance"
+	"github.com/fettle-dev/fettle/internal/text"
 )
 
 // addProviderWait makes the fault of a Maintenance that waits for the provider the open fault of its node.
@@ -24,4 +25,13 @@ func (t *Ticket) providerAdvice() string {
 		return ask
 	}
 	return "start the instance if the provider has repaired it and left it stopped; otherwise " + ask
+}
+
+// workFinding describes a node that has a ticket and a Maintenance, but reports no fault. m may be nil.
+func workFinding(n Node, m *fettlev1alpha1.Maintenance) Node {
+	if m != nil && maintenance.IsWithProvider(m) {
+		n.Reason = maintenance.AwaitsProvider
+		n.Message = text.Join("; ", n.Message, "the provider has had the request for over a day")
+	}
+	return n
 }

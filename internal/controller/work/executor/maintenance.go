@@ -168,6 +168,9 @@ func (r *nodeReconciler) reconcileMaintenance(ctx context.Context, record ledger
 	if maintenance.IsLabeling(m) {
 		r.writeProviderRequest(ctx, step.Label)
 	}
+	if step.ReleasesFaults {
+		r.releaseRepairedFaults(ctx)
+	}
 	return m, r.syncExternalRequests(ctx, m, step.Recovered)
 }
 

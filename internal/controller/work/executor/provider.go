@@ -12,8 +12,24 @@ import (
 
 	"github.com/fettle-dev/fettle/internal/controller/nodewriter"
 	"github.com/fettle-dev/fettle/internal/controller/work/env"
+	"github.com/fettle-dev/fettle/internal/decide/hoststatus"
+	"github.com/fettle-dev/fettle/internal/decide/maintenance"
 	"github.com/fettle-dev/fettle/internal/decide/nodemeta"
 )
+
+// releaseRepairedFaults ends the remembered faults that only the provider's word can end. The step polls, so an error is retried.
+func (r *nodeReconciler) releaseRepairedFaults(ctx context.Context) {
+	live, err := r.liveHealth(ctx, r.node) // the cache lacks most parts, and the releases so far
+	if host := live.Host; host != nil {
+		host.Status.Faults = maintenance.FaultsWithoutPart(host)
+		if patch := hoststatus.ReleasePatch(host); patch != nil {
+			err = r.o.Client.Patch(ctx, host, client.RawPatch(types.MergePatchType, patch))
+		}
+	}
+	if err != nil && ctx.Err() == nil {
+		r.o.Log.Error(err, "cannot release the faults of a repaired host, retrying", "node", r.node.Name)
+	}
+}
 
 // writeProviderRequest makes or withdraws the request of a provider step. Unlike the node writer, it changes only the version of
 // the Node on which the decision was made, so a stale cache cannot repeat a request.
