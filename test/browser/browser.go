@@ -19,6 +19,7 @@ import (
 	"github.com/chromedp/cdproto/input"
 	"github.com/chromedp/cdproto/log"
 	"github.com/chromedp/cdproto/network"
+	"github.com/chromedp/cdproto/page"
 	"github.com/chromedp/cdproto/runtime"
 	"github.com/chromedp/chromedp"
 	"github.com/chromedp/chromedp/kb"
@@ -197,4 +198,12 @@ func (p *Page) AllowClipboard() {
 func (p *Page) Screenshot() []byte {
 	p.t.Helper()
 	return run(p, chromedp.CaptureScreenshot())
+}
+
+// PDF prints the page on paper of a size in inches, without backgrounds.
+func (p *Page) PDF(width, height float64) []byte {
+	p.t.Helper()
+	printed, err := chromedp.Call(p.ctx, page.PrintToPDF, page.PrintToPDFParams{PaperWidth: width, PaperHeight: height})
+	must.NoError(p.t, err)
+	return printed.Data
 }

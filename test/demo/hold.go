@@ -12,6 +12,8 @@ The cluster runs until you press Ctrl-C. The web view is at:
 
     %s
 
+Its History tab draws what the faults have cost, and Tickets has the nodes that wait for a technician.
+
 Cause a fault in another terminal, and then be the technician:
 
     export KUBECONFIG=%s PATH=%s:"$PATH"

@@ -77,6 +77,6 @@ func run(ctx context.Context, hold bool) (err error) {
 	if hold {
 		return c.hold(ctx)
 	}
-	fmt.Println("\nTo open the web view and cause faults yourself, run: make demo HOLD=true")
+	fmt.Println("\nTo see the history in the web view and cause faults yourself, run: make demo HOLD=true")
 	return nil
 }

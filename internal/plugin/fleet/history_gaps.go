@@ -64,6 +64,9 @@ func (o *Objects) gaps(from, until time.Time) (all []Gap) {
 	if kept := until.Add(-capacity.MaxAge); from.Before(kept) {
 		add(gapRetention, "outages that ended before %s are not kept; for longer periods, use the metric fettle_node_out_of_service_seconds_total", timestamp(kept))
 	}
+	if o.NodesUnread {
+		add(gapNotRecorded, "you may not read Nodes and Hosts, so only Maintenances count")
+	}
 	coverage := o.coverage()
 	switch {
 	case o.Watchdog == nil:

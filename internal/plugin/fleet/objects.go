@@ -69,6 +69,8 @@ type Objects struct {
 
 	// Unread has the errors of the optional objects that could not be read: workloads, pods, budgets and Leases.
 	Unread []error
+	// NodesUnread is true if the user may not read Nodes or Hosts, so that a missing Node need not be deleted. Only the web view continues then.
+	NodesUnread bool
 	// RepairsUnread is the error if the user may not read Maintenances or RepairPolicies. Both are then empty.
 	RepairsUnread error
 	// SilencesUnread is why Silences were left out, or nil.

@@ -225,6 +225,10 @@ func (o *Objects) Ticket(node, only string, hints Hints) Ticket {
 		t.QuarantinedSince = timeOf(quarantines[0].Status.EndTime)
 		t.WaitsFor = awaitedBy(quarantines)
 		t.OpenFaults = o.openFaults(health, quarantines)
+		if o.NodesUnread {
+			t.State = Quarantined
+			t.SafeToSwitchOff = leastSafe(quarantines)
+		}
 	}
 	if health.Node != nil {
 		o.addCurrent(&t, health, history)

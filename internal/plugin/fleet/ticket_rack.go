@@ -46,6 +46,9 @@ func (o *Objects) listTickets() []ticket.Ticket {
 	return ticket.List(ticket.Fleet{Nodes: o.Nodes, Hosts: o.Hosts, History: History(o.Maintenances)}, o.Now)
 }
 
+// CountTickets returns the number of Tickets.
+func (o *Objects) CountTickets() int { return len(ticket.OnePerRack(o.listTickets())) }
+
 // RackTicketOf returns the ticket of a rack that includes a node, or nil. o must have all nodes.
 func (o *Objects) RackTicketOf(node string, hints Hints) *RackTicket {
 	for _, t := range o.listTickets() {

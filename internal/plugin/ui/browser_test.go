@@ -124,7 +124,7 @@ const lowContrast = `(() => {
 	const behind = (e) => (getComputedStyle(e).backgroundColor === 'rgba(0, 0, 0, 0)' ? behind(e.parentElement) : getComputedStyle(e).backgroundColor);
 	const texts = [...document.body.querySelectorAll('*')].filter((e) => e.checkVisibility() && [...e.childNodes].some((n) => n.data?.trim()));
 	return [
-		...[...document.querySelectorAll('.mark:not(.Healthy)')].filter((e) => ratio(getComputedStyle(e, '::after').backgroundColor, behind(e)) < 3).map((e) => e.className),
+		...[...document.querySelectorAll('.mark:not(.Healthy, .silenced)')].filter((e) => ratio(getComputedStyle(e, '::after').backgroundColor, behind(e)) < 3).map((e) => e.className),
 		...texts.filter((e) => ratio(getComputedStyle(e).color, behind(e)) < 4.5).map((e) => e.textContent),
 	];
 })()`
@@ -185,7 +185,7 @@ func TestTextFromTheClusterStaysText(t *testing.T) {
 		for _, selector := range selectors {
 			p.AwaitText(selector, shown)
 		}
-		if p.Count("#injected, main img, main script") > 0 || browser.Eval[bool](p, `'ran' in window || /[\u202e\x1b]/.test(document.documentElement.outerHTML)`) {
+		if p.Count("#injected, :is(main, #page) :is(img, script)") > 0 || browser.Eval[bool](p, `'ran' in window || /[\u202e\x1b]/.test(document.documentElement.outerHTML)`) {
 			t.Error("text from the cluster has become markup or controls")
 		}
 		equal(t, "parts that scroll sideways", browser.Eval[[]string](p,
@@ -194,6 +194,14 @@ func TestTextFromTheClusterStaysText(t *testing.T) {
 	intact("#notices", "#figures", "#map .title", "#attention", "#repairs", "#rollouts")
 	p.Do(chromedp.Click("[data-name=gpu-0000]"))
 	intact("#readout", ".summary", ".finding", "[data-key=Why]", "[data-key=Checks]", "[data-key=Timeline]", "[data-key=Conditions]")
+
+	s.quarantineGPU(1)
+	s.Maintenances[1].Status.Evidence.FaultyParts[0].Serial = hostile
+	web.show(s)
+	for fragment, selector := range map[string]string{"view=tickets": "#tickets", "view=tickets&node=gpu-0001": "#sheet", "view=history": "#top-parts"} {
+		visit(p, fragment, selector)
+		intact(selector)
+	}
 }
 
 func TestPageShowsRepairs(t *testing.T) {

@@ -28,28 +28,60 @@ const (
 type kind struct {
 	list client.ObjectList
 	fill func(*fleet.Objects, *collection)
-	// tolerates reports whether the page does without the kind after an error. It is nil for a required kind.
-	tolerates func(error) bool
+	// topic is omitted if the user may not read the kind.
+	topic topic
+	// optional is true if a cluster may lack the kind.
+	optional bool
 }
 
 var kinds = []kind{
-	{&fettlev1alpha1.HostList{}, func(o *fleet.Objects, c *collection) { o.Hosts = items[fettlev1alpha1.Host](c) }, nil},
-	{&fettlev1alpha1.HostWorkList{}, func(o *fleet.Objects, c *collection) { o.HostWorks = items[fettlev1alpha1.HostWork](c) }, nil},
-	{&corev1.NodeList{}, func(o *fleet.Objects, c *collection) { o.Nodes = items[corev1.Node](c) }, nil},
+	{&fettlev1alpha1.HostList{}, func(o *fleet.Objects, c *collection) { o.Hosts = items[fettlev1alpha1.Host](c) }, topicNodes, false},
+	{&fettlev1alpha1.HostWorkList{}, func(o *fleet.Objects, c *collection) { o.HostWorks = items[fettlev1alpha1.HostWork](c) }, topicRollouts, false},
+	{&corev1.NodeList{}, func(o *fleet.Objects, c *collection) { o.Nodes = items[corev1.Node](c) }, topicNodes, false},
 	{&fettlev1alpha1.FleetPolicyList{}, func(o *fleet.Objects, c *collection) {
 		if policies := items[fettlev1alpha1.FleetPolicy](c); len(policies) > 0 { // the CRD allows only one
 			o.Policy = &policies[0]
 		}
-	}, nil},
-	{&readinessv1alpha1.NodeReadinessRuleList{}, func(o *fleet.Objects, c *collection) { o.Rules = items[readinessv1alpha1.NodeReadinessRule](c) }, isMissingKind},
-	{&nodewrightv1alpha1.NodeWrightList{}, func(o *fleet.Objects, c *collection) { o.NodeWrights = items[nodewrightv1alpha1.NodeWright](c) }, isMissingKind},
-	{&fettlev1alpha1.OperationList{}, func(o *fleet.Objects, c *collection) { o.Operations = items[fettlev1alpha1.Operation](c) }, apierrors.IsForbidden},
-	{&fettlev1alpha1.MaintenanceList{}, func(o *fleet.Objects, c *collection) { o.Maintenances = items[fettlev1alpha1.Maintenance](c) }, isUnreadable},
-	{&fettlev1alpha1.RepairPolicyList{}, func(o *fleet.Objects, c *collection) { o.RepairPolicies = items[fettlev1alpha1.RepairPolicy](c) }, isUnreadable},
-	{&fettlev1alpha1.SilenceList{}, func(o *fleet.Objects, c *collection) { o.Silences = items[fettlev1alpha1.Silence](c) }, isUnreadable},
+	}, topicPolicy, false},
+	{&readinessv1alpha1.NodeReadinessRuleList{}, func(o *fleet.Objects, c *collection) { o.Rules = items[readinessv1alpha1.NodeReadinessRule](c) }, topicRules, true},
+	{&nodewrightv1alpha1.NodeWrightList{}, func(o *fleet.Objects, c *collection) { o.NodeWrights = items[nodewrightv1alpha1.NodeWright](c) }, topicRollouts, true},
+	{&fettlev1alpha1.OperationList{}, func(o *fleet.Objects, c *collection) { o.Operations = items[fettlev1alpha1.Operation](c) }, topicOperations, false},
+	{&fettlev1alpha1.MaintenanceList{}, func(o *fleet.Objects, c *collection) { o.Maintenances = items[fettlev1alpha1.Maintenance](c) }, topicRepairs, true},
+	{&fettlev1alpha1.RepairPolicyList{}, func(o *fleet.Objects, c *collection) { o.RepairPolicies = items[fettlev1alpha1.RepairPolicy](c) }, topicRepairs, true},
+	{&fettlev1alpha1.SilenceList{}, func(o *fleet.Objects, c *collection) { o.Silences = items[fettlev1alpha1.Silence](c) }, topicSilences, true},
 }
 
-func isUnreadable(err error) bool { return isMissingKind(err) || apierrors.IsForbidden(err) }
+// fill copies the collections of the kinds, without the topics that the user may not read. It fails if the copy is not current, or if
+// neither nodes nor repairs are left to show.
+func fill(o *fleet.Objects, collections []*collection) (omitted omissions, failure error) {
+	denied := map[topic]error{}
+	for i, k := range kinds {
+		switch err := collections[i].err(); {
+		case apierrors.IsForbidden(err):
+			if denied[k.topic] == nil {
+				denied[k.topic] = err
+				omitted = append(omitted, k.topic)
+			}
+		case failure == nil && (!k.optional || !isMissingKind(err)):
+			failure = err
+		}
+	}
+	for i, k := range kinds {
+		if denied[k.topic] == nil {
+			k.fill(o, collections[i])
+		}
+	}
+	if omitted.has(topicRollouts) {
+		o.NodeWrights = nodeWrightsOn(o.Nodes)
+	}
+	o.NodesUnread = omitted.has(topicNodes)
+	o.RepairsUnread = denied[topicRepairs]
+	o.SilencesUnread = denied[topicSilences]
+	if o.NodesUnread && o.RepairsUnread != nil {
+		return omitted, denied[topicNodes]
+	}
+	return omitted, failure
+}
 
 func isMissingKind(err error) bool { return meta.IsNoMatchError(err) || apierrors.IsNotFound(err) }
 
@@ -69,27 +101,18 @@ func (c *cluster) watchFleet(ctx context.Context) (*feed[*snapshot], error) {
 	for i, k := range kinds {
 		collections[i] = watchCollection(ctx, c.api, k.list, changes.raise)
 	}
-	fill := func(o *fleet.Objects) (failure error) {
-		for i, k := range kinds {
-			k.fill(o, collections[i])
-			if err := collections[i].err(); failure == nil && err != nil && (k.tolerates == nil || !k.tolerates(err)) {
-				failure = err
-			}
-		}
-		return failure
-	}
 	for _, collection := range collections {
 		collection.await(ctx)
 	}
 	if err := ctx.Err(); err != nil {
 		return nil, err
 	}
-	if err := fill(&fleet.Objects{}); err != nil {
+	if _, err := fill(&fleet.Objects{}, collections); err != nil {
 		return nil, err
 	}
 
 	polled := &feed[fleet.Objects]{}
-	poll := func() { polled.publish(c.loadUnwatched(ctx, fill)) }
+	poll := func() { polled.publish(c.loadUnwatched(ctx, collections)) }
 	poll()
 	go func() {
 		for sleep(ctx, pollInterval) {
@@ -101,15 +124,16 @@ func (c *cluster) watchFleet(ctx context.Context) (*feed[*snapshot], error) {
 		o, _ := polled.latest()
 		o.Now = time.Now()
 		stale := ""
-		if err := fill(&o); err != nil {
+		omitted, err := fill(&o, collections)
+		if err != nil {
 			stale = c.explain(ctx, err)
 		}
-		return newSnapshot(&o, c.hints, stale)
+		return newSnapshot(&o, c.hints, stale, omitted...)
 	}), nil
 }
 
-// loadUnwatched reads the optional objects. fill supplies the HostWorks, which show the drains.
-func (c *cluster) loadUnwatched(ctx context.Context, fill func(*fleet.Objects) error) fleet.Objects {
+// loadUnwatched reads the optional objects. The collections supply the HostWorks, which show the drains.
+func (c *cluster) loadUnwatched(ctx context.Context, collections []*collection) fleet.Objects {
 	ctx, cancel := context.WithTimeout(ctx, pollInterval)
 	defer cancel()
 	o, err := c.loader.Load(ctx, fleet.Components)
@@ -117,7 +141,7 @@ func (c *cluster) loadUnwatched(ctx context.Context, fill func(*fleet.Objects) e
 		return fleet.Objects{Unread: []error{err}}
 	}
 	withWork := *o
-	if fill(&withWork) == nil {
+	if _, err := fill(&withWork, collections); err == nil {
 		c.loader.LoadDrains(ctx, &withWork, "")
 		o.DrainPods, o.Budgets = withWork.DrainPods, withWork.Budgets
 	}

@@ -33,7 +33,8 @@ func Command(s *session.Session) *cobra.Command {
 		Long: `Serve a live view of the fleet to your browser.
 
 The page shows the nodes as a heat map, the rollouts with their batches, and the checks and timeline of a node. It
-changes nothing, and shows each action as a command to copy.
+also has the tickets to print, and the history of lost GPU hours. It changes nothing, shows each action as a command to
+copy, and omits what you may not read.
 
 The command listens on 127.0.0.1 and reads the cluster with your credentials until you press Ctrl-C. The link that it
 prints contains a secret. Without that, other users of this machine cannot read the cluster through the page.`,
@@ -79,15 +80,19 @@ func run(ctx context.Context, s *session.Session, port uint16, groupBy string) e
 		return err
 	}
 	first, _ := snapshots.latest()
-	if groupBy != "" && !hasLabel(first.objects.Nodes, groupBy) {
+	if groupBy != "" && !first.objects.NodesUnread && !hasLabel(first.objects.Nodes, groupBy) {
 		s.Warnf("no node has the label %s; list the labels with: %s", groupBy, s.Hints().Kubectl("get", "nodes", "--show-labels"))
 	}
 	watchNode := func(ctx context.Context, name string) *feed[nodeObjects] { return c.watchNode(ctx, snapshots, name) }
 	page := &server{token: rand.Text(), cluster: cmp.Or(s.ContextName(), config.Host), groupBy: groupBy, snapshots: snapshots, watchNode: watchNode}
 	// Browsers do not send the fragment to any server.
 	link := "http://" + listener.Addr().String() + "/#token=" + page.token
+	subject := fleet.Count(len(first.objects.Nodes), "node")
+	if first.objects.NodesUnread {
+		subject = "the repairs"
+	}
 	err = s.Print(map[string]string{"url": link}, func() {
-		fmt.Fprintf(s.Out, "Open this link to see %s. Keep it private. Press Ctrl-C to stop.\n%s\n", fleet.Count(len(first.objects.Nodes), "node"), link)
+		fmt.Fprintf(s.Out, "Open this link to see %s. Keep it private. Press Ctrl-C to stop.\n%s\n", subject, link)
 	})
 	if err != nil {
 		return err

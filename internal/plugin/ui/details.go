@@ -32,6 +32,11 @@ type details struct {
 	Timeline    []entry                    `json:"timeline,omitempty"`
 	EventsError string                     `json:"eventsError,omitempty"`
 
+	Silenced string `json:"silenced,omitempty"`
+	// Limited is true if the explanation is partial, and Links if the user may open tickets and the history.
+	Limited bool `json:"limited,omitempty"`
+	Links   bool `json:"links,omitempty"`
+
 	Brief             fleet.Brief                `json:"brief"`
 	FailingConditions []corev1.NodeConditionType `json:"failingConditions,omitempty"`
 }
@@ -54,6 +59,9 @@ func (s *snapshot) details(name string, own nodeObjects) details {
 	if !found {
 		return details{Name: name}
 	}
+	if s.omitted.hidesCauses() {
+		why = evident(why)
+	}
 	node := find(o.Nodes, func(n *corev1.Node) bool { return n.Name == name })
 	host := find(o.Hosts, func(h *fettlev1alpha1.Host) bool { return h.Name == name && h.Spec.NodeUID == node.UID })
 	work := find(o.HostWorks, func(w *fettlev1alpha1.HostWork) bool { return w.Name == name && w.Spec.NodeUID == node.UID })
@@ -62,6 +70,7 @@ func (s *snapshot) details(name string, own nodeObjects) details {
 		Name: name, Node: &summary, Explanation: why, Health: host.Status.Health, Conditions: node.Status.Conditions,
 		Timeline: timeline(node, host, work, o.HistoryOf(name), own.events), EventsError: own.eventsError,
 		Brief: o.Brief(&summary, &why), FailingConditions: o.FailingConditions(node),
+		Silenced: s.silenced()[name], Limited: s.omitted.hidesCauses(), Links: !s.omitted.has(topicRepairs),
 	}
 }
 

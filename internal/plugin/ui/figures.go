@@ -33,15 +33,39 @@ func format(layout string, args ...any) string {
 	return message.NewPrinter(language.English).Sprintf(layout, args...)
 }
 
-func figures(s *fleet.Status, all []corev1.Node) []figure {
+// figures returns those that the user's permissions make true.
+func (s *snapshot) figures(status *fleet.Status, tickets int) []figure {
+	first := headline(status)
+	if s.omitted.hidesCauses() {
+		first = figure{Label: "Tickets", Value: format("%d", tickets), Detail: "for nodes or whole racks"}
+		if tickets > 0 {
+			first.Mark = fleet.Quarantined
+		}
+	}
+	pods, budget, agents := nodeFigures(status, s.objects.Nodes)
+	shown := []figure{}
+	add := func(f figure, omitted bool) {
+		if !omitted {
+			shown = append(shown, f)
+		}
+	}
+	add(first, s.omitted.hidesCauses() && s.omitted.has(topicRepairs))
+	add(pods, s.omitted.has(topicNodes))
+	add(budget, s.omitted.hidesCauses() || s.omitted.has(topicPolicy))
+	add(agents, s.omitted.has(topicNodes))
+	add(rolloutFigure(status.Rollouts), s.omitted.hidesCauses())
+	return shown
+}
+
+func nodeFigures(s *fleet.Status, all []corev1.Node) (pods, budget, agents figure) {
 	nodes := s.Nodes
-	pods := figure{Label: "Nodes that take pods", Value: format("%d of %d", nodes.TakePods, nodes.Total), Detail: "none is out of service"}
+	pods = figure{Label: "Nodes that take pods", Value: format("%d of %d", nodes.TakePods, nodes.Total), Detail: "none is out of service"}
 	if out := nodes.Total - nodes.TakePods; out > 0 {
 		pods.Detail = format("%d out of service", out)
 		pods.Note = explainOutOfService(out, all)
 	}
 
-	budget := figure{Label: "Disruption budget", Value: "No limit", Detail: "the FleetPolicy can set one"}
+	budget = figure{Label: "Disruption budget", Value: "No limit", Detail: "the FleetPolicy can set one"}
 	if b := s.Budget; b != nil {
 		unavailable, limit, _ := b.Headline()
 		budget.Value = format("%d left", max(limit-unavailable, 0))
@@ -58,7 +82,7 @@ func figures(s *fleet.Status, all []corev1.Node) []figure {
 		}
 	}
 
-	agents := figure{Label: "Silent agents", Value: format("%d", nodes.Verdicts[fleet.Silent]), Detail: "no agent has reported"}
+	agents = figure{Label: "Silent agents", Value: format("%d", nodes.Verdicts[fleet.Silent]), Detail: "no agent has reported"}
 	if nodes.Verdicts[fleet.Silent] > 0 {
 		agents.Mark = fleet.Silent
 	}
@@ -69,7 +93,7 @@ func figures(s *fleet.Status, all []corev1.Node) []figure {
 	if len(versions) > 0 {
 		agents.Detail = "agents: " + strings.Join(versions, ", ")
 	}
-	return []figure{headline(s), pods, budget, agents, rolloutFigure(s.Rollouts)}
+	return pods, budget, agents
 }
 
 // explainOutOfService divides the nodes that take no pods into those that can count as unavailable, and the others.

@@ -75,16 +75,25 @@ func (s *simulation) setCondition(i int, c corev1.NodeCondition) {
 	s.Nodes[i].Status.Conditions = append(slices.DeleteFunc(slices.Clone(s.Nodes[i].Status.Conditions), sameType), c)
 }
 
+// hardware returns eight GPUs and eight cards. The GPU with gpuAddress and gpuSerial is in slot 5.
+func hardware(node int) *fettlev1alpha1.HostHardware {
+	var gpus, cards []fettlev1alpha1.HostDevice
+	for i, bus := range []int{0x1b, 0x43, 0x52, 0x61, 0x9d, 0xc3, 0xd1, 0xdf} {
+		gpus = append(gpus, fettlev1alpha1.HostDevice{Address: fmt.Sprintf("0000:%x:00.0", bus), Slot: fmt.Sprint(i + 1), Serial: gpuSerial(node + (i+4)%8*10000)})
+		cards = append(cards, fettlev1alpha1.HostDevice{
+			Address: fmt.Sprintf("0000:%x:00.0", bus-3), Slot: fmt.Sprint(16 - i), Name: fmt.Sprint("mlx5_", i), Serial: fmt.Sprintf("MT240%dX%05d", i, node),
+		})
+	}
+	return &fettlev1alpha1.HostHardware{
+		System:    fettlev1alpha1.HostSystem{Vendor: "Example", Model: "G8", Serial: fmt.Sprintf("SYS%05d", node), BIOSVersion: "2.4"},
+		GPUs:      []fettlev1alpha1.DeviceGroup{{Model: "NVIDIA H100 80GB HBM3", Devices: gpus}},
+		RDMACards: []fettlev1alpha1.DeviceGroup{{Model: "ConnectX-7", Devices: cards}},
+	}
+}
+
 // failPart gives a node of a gpuFleet a check that names one of its parts.
 func (s *simulation) failPart(i int, check fettlev1alpha1.HostCheck) {
-	s.Hosts[i].Status.Hardware = &fettlev1alpha1.HostHardware{
-		GPUs: []fettlev1alpha1.DeviceGroup{{Model: "NVIDIA H100 80GB HBM3", Devices: []fettlev1alpha1.HostDevice{
-			{Address: gpuAddress, Slot: "5", Serial: gpuSerial(i)},
-		}}},
-		RDMACards: []fettlev1alpha1.DeviceGroup{{Model: "ConnectX-7", Devices: []fettlev1alpha1.HostDevice{
-			{Address: "0000:9a:00.0", Name: "mlx5_4", Serial: fmt.Sprintf("MT2400X%05d", i)},
-		}}},
-	}
+	s.Hosts[i].Status.Hardware = hardware(i)
 	s.failCheck(i, check)
 	s.setCondition(i, corev1.NodeCondition{
 		Type: corev1.NodeConditionType(check.Condition), Status: corev1.ConditionFalse, Reason: check.Reason, LastTransitionTime: ago(14 * time.Minute),

@@ -26,7 +26,11 @@ const (
 var testHints = fleet.Hints{Program: "kubectl fettle", Flags: []string{"--context=simulated"}}
 
 // simulation builds the objects of a cluster. Nodes are numbered from 0.
-type simulation struct{ fleet.Objects }
+type simulation struct {
+	fleet.Objects
+	// omitted is what the reader may not read.
+	omitted omissions
+}
 
 func ago(d time.Duration) metav1.Time {
 	return metav1.NewTime(time.Now().Add(-d).Truncate(time.Second))
@@ -38,7 +42,7 @@ func nodeName(i int) string { return fmt.Sprintf("gpu-%04d", i) }
 func simulate(nodes int) *simulation { return simulateNamed(nodes, nodeName) }
 
 func simulateNamed(nodes int, nameOf func(int) string) *simulation {
-	s := &simulation{fleet.Objects{Now: time.Now(), Policy: &fettlev1alpha1.FleetPolicy{
+	s := &simulation{Objects: fleet.Objects{Now: time.Now(), Policy: &fettlev1alpha1.FleetPolicy{
 		Spec:   fettlev1alpha1.FleetPolicySpec{Disruption: &fettlev1alpha1.DisruptionPolicy{MaxUnavailable: intstr.FromString("2%")}},
 		Status: fettlev1alpha1.FleetPolicyStatus{Verdict: "Normal", Message: "agents are reporting"},
 	}}}
@@ -211,7 +215,7 @@ func serve(t *testing.T, s *simulation) *site {
 func (web *site) show(s *simulation) {
 	o := s.Objects
 	o.Nodes, o.Hosts = slices.Clone(o.Nodes), slices.Clone(o.Hosts)
-	web.snapshots.publish(newSnapshot(&o, testHints, ""))
+	web.snapshots.publish(newSnapshot(&o, testHints, "", s.omitted...))
 }
 
 func (web *site) stop() {

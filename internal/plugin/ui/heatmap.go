@@ -20,14 +20,18 @@ type cell struct {
 	Verdict fleet.Verdict `json:"verdict"`
 	Reason  string        `json:"reason,omitempty"`
 	NoPods  bool          `json:"noPods,omitempty"`
+	// Silenced names the open faults that a silence hides.
+	Silenced string `json:"silenced,omitempty"`
 }
 
-// diffCells returns the cells of the nodes by name, and how they differ from the earlier ones. rackKey is Objects.RackKey.
-func diffCells(before map[string]cell, nodes []fleet.Node, label, rackKey string) (after map[string]cell, changed []cell, removed []string) {
+// diffCells returns the cells of the nodes by name, and how they differ from the earlier ones.
+func (s *snapshot) diffCells(before map[string]cell, label string) (after map[string]cell, changed []cell, removed []string) {
+	nodes := s.nodes()
+	rackKey := s.objects.RackKey()
 	after = make(map[string]cell, len(nodes))
 	for i := range nodes {
 		n := &nodes[i]
-		c := cell{Name: n.Name, Verdict: n.Verdict, Reason: n.Reason, NoPods: !n.TakesPods}
+		c := cell{Name: n.Name, Verdict: n.Verdict, Reason: n.Reason, NoPods: !n.TakesPods, Silenced: s.silenced()[n.Name]}
 		if value, has := n.Labels[label]; has {
 			c.Group = cmp.Or(value, "(empty)") // not a valid value of a label
 		}

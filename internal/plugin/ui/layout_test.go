@@ -179,3 +179,22 @@ func TestPanelsBelowTheProblemsAreOneClickAway(t *testing.T) {
 	p.Do(chromedp.Click("[data-panel=rollouts]"))
 	equal(t, "the rollouts are in the window", browser.Eval[bool](p, inWindow), true)
 }
+
+func TestPagesAreLegible(t *testing.T) {
+	p := openFleet(t, threeWeeks(4))
+	for fragment, selector := range map[string]string{
+		"view=tickets": "#tickets", "view=tickets&node=gpu-0000": "#sheet", "view=history": "#days", "view=history&node=gpu-0000": "#timeline",
+	} {
+		visit(p, fragment, selector)
+		for _, width := range []int64{420, 1024, laptopWidth} {
+			resize(p, width)
+			where := fmt.Sprintf("%s at %d pixels", fragment, width)
+			equal(t, "broken words in "+where, browser.Eval[[]string](p, brokenWords), []string{})
+			equal(t, "clipped in "+where, browser.Eval[[]string](p, clipped), []string{})
+		}
+		for _, scheme := range []string{"light", "dark"} {
+			p.Prefer("prefers-color-scheme", scheme)
+			equal(t, "low contrast in "+fragment+", "+scheme, browser.Eval[[]string](p, lowContrast), []string{})
+		}
+	}
+}

@@ -18,25 +18,45 @@ const (
 type snapshot struct {
 	objects  *fleet.Objects
 	hints    fleet.Hints
+	omitted  omissions
 	nodes    func() []fleet.Node
+	silenced func() map[string]string
 	overview func() overview
+	tickets  func() ticketList
 }
 
 // newSnapshot returns a snapshot of the objects. stale is why they are out of date, if they are.
-func newSnapshot(o *fleet.Objects, hints fleet.Hints, stale string) *snapshot {
-	s := &snapshot{objects: o, hints: hints, nodes: sync.OnceValue(o.Summarize)}
-	s.overview = sync.OnceValue(func() overview {
-		status := o.Status(hints)
-		shown := min(len(status.Problems), maxProblems)
-		return overview{
-			Stale: stale, Pause: status.Pause, Group: defaultGroup(o), Labels: groupingLabels(o.Nodes), Figures: figures(&status, o.Nodes),
-			Problems: s.problems(status.Problems[:shown]), MoreProblems: len(status.Problems) - shown, Rollouts: s.rollouts(o.Rollouts()),
-			Repairs: s.repairs(&status), Expected: status.Expected[:min(len(status.Expected), maxProblems)],
-			Warnings: status.Warnings[:min(len(status.Warnings), maxProblems)],
-			Silences: s.silences(status.Silences), MoreSilences: max(len(status.Silences)-maxProblems, 0),
-		}
-	})
+func newSnapshot(o *fleet.Objects, hints fleet.Hints, stale string, omitted ...topic) *snapshot {
+	s := &snapshot{objects: o, hints: hints, omitted: omitted, nodes: sync.OnceValue(o.Summarize)}
+	s.silenced = sync.OnceValue(s.silencedFaults)
+	s.tickets = sync.OnceValue(s.listTickets)
+	s.overview = sync.OnceValue(func() overview { return s.summarize(stale) })
 	return s
+}
+
+func (s *snapshot) summarize(stale string) overview {
+	o := s.objects
+	status := o.Status(s.hints)
+	view := overview{
+		Stale: stale, Pause: status.Pause, Group: defaultGroup(o), Labels: groupingLabels(o.Nodes), Repairs: s.repairs(&status),
+		Omitted: s.omitted, Limited: s.omitted.hidesCauses(), Tickets: o.CountTickets(),
+	}
+	view.Figures = s.figures(&status, view.Tickets)
+	if !o.NodesUnread {
+		view.Silences = s.silences(status.Silences)
+		view.MoreSilences = len(status.Silences) - len(view.Silences)
+	}
+	if view.Limited {
+		oldest := s.tickets().Tickets
+		view.OldestTickets = oldest[:min(len(oldest), maxRanked)]
+		return view
+	}
+	view.Problems = s.problems(status.Problems[:min(len(status.Problems), maxProblems)])
+	view.MoreProblems = len(status.Problems) - len(view.Problems)
+	view.Expected = status.Expected[:min(len(status.Expected), maxProblems)]
+	view.Warnings = status.Warnings[:min(len(status.Warnings), maxProblems)]
+	view.Rollouts = s.rollouts(o.Rollouts())
+	return view
 }
 
 // overview is all that the page shows around the heat map. assets/panels.js draws it.
@@ -44,6 +64,11 @@ type overview struct {
 	Cluster string       `json:"cluster"`
 	Stale   string       `json:"stale,omitempty"`
 	Pause   *fleet.Pause `json:"pause,omitempty"`
+	Omitted omissions    `json:"omitted,omitempty"`
+	// Limited is true if OldestTickets replace the problems and the rollouts; see hidesCauses.
+	Limited       bool        `json:"limited,omitempty"`
+	OldestTickets []ticketRow `json:"oldestTickets,omitempty"`
+	Tickets       int         `json:"tickets"`
 	// Group is the label that groups the cells. Labels are the choices.
 	Group        string          `json:"group"`
 	Labels       []string        `json:"labels"`

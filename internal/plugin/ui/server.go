@@ -48,6 +48,9 @@ func (s *server) handler() http.Handler {
 	routes.HandleFunc("/", serveAsset)
 	routes.HandleFunc("/api/fleet", s.authorized(s.streamFleet))
 	routes.HandleFunc("/api/node", s.authorized(s.streamNode))
+	routes.HandleFunc("/api/tickets", s.authorized(s.streamTickets))
+	routes.HandleFunc("/api/ticket", s.authorized(s.streamTicket))
+	routes.HandleFunc("/api/history", s.authorized(s.streamHistory))
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		for name, value := range securityHeaders {
 			w.Header().Set(name, value)

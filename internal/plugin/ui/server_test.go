@@ -69,6 +69,12 @@ func TestRequestsAreChecked(t *testing.T) {
 		{"a preflight", "OPTIONS", "/api/fleet", nil, 405},
 		{"a path of the API server", "GET", "/api/v1/secrets", nil, 404},
 		{"a file outside the assets", "GET", "/%2e%2e/server.go", nil, 404},
+		{"the tickets without the token", "GET", "/api/tickets", headers{"Authorization": ""}, 401},
+		{"a ticket without the token", "GET", "/api/ticket?node=gpu-0000", headers{"Authorization": ""}, 401},
+		{"the history without the token", "GET", "/api/history?days=7", headers{"Authorization": ""}, 401},
+		{"the history", "GET", "/api/history?days=31", nil, 200},
+		{"more days than are kept", "GET", "/api/history?days=32", nil, 400},
+		{"a history without a period", "GET", "/api/history", nil, 400},
 		{"a node without a name", "GET", "/api/node", nil, 400},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
@@ -93,7 +99,7 @@ func TestAssetsAreSelfContained(t *testing.T) {
 	forbidden := regexp.MustCompile(`https?://|innerHTML|outerHTML|insertAdjacentHTML|eval\(`)
 	for _, name := range names {
 		content, _ := assets.ReadFile(name)
-		if found := forbidden.FindString(strings.ReplaceAll(string(content), `xmlns="http://`, "")); found != "" {
+		if found := forbidden.FindString(strings.ReplaceAll(string(content), "http://www.w3.org/2000/svg", "")); found != "" {
 			t.Errorf("%s contains %s", name, found)
 		}
 		if contentTypes[path.Ext(name)] == "" {

@@ -1,6 +1,12 @@
 package ui
 
-import "github.com/fettle-dev/fettle/internal/plugin/fleet"
+import (
+	"k8s.io/apimachinery/pkg/types"
+
+	"github.com/fettle-dev/fettle/internal/decide/hoststatus"
+	"github.com/fettle-dev/fettle/internal/plugin/fleet"
+	"github.com/fettle-dev/fettle/internal/text"
+)
 
 // silence is an active Silence as the page shows it.
 type silence struct {
@@ -19,8 +25,33 @@ func (s *snapshot) silences(all []fleet.Silence) (shown []silence) {
 		one := &all[i]
 		shown = append(shown, silence{
 			Name: one.Name, Fault: one.Fault(), Node: one.NodeName, Target: one.Target(), Message: "Silenced " + one.Terms(), Reach: "Matches " + one.Reach(),
-			Actions: []fleet.Action{{Purpose: "Let the fault count again", Command: s.hints.Plugin("silence", "end", one.Name)}},
+			Actions: []fleet.Action{{Purpose: "The role fettle-on-call can let the fault count again", Command: s.hints.Plugin("silence", "end", one.Name)}},
 		})
 	}
 	return shown
+}
+
+// maxSilenced is the number of silenced faults that the page names for one node.
+const maxSilenced = 8
+
+// silencedFaults names the open faults that the agents have silenced, by node.
+func (s *snapshot) silencedFaults() map[string]string {
+	uids := map[string]types.UID{}
+	for i := range s.objects.Nodes {
+		uids[s.objects.Nodes[i].Name] = s.objects.Nodes[i].UID
+	}
+	all := map[string]string{}
+	for i := range s.objects.Hosts {
+		host := &s.objects.Hosts[i]
+		var names []string
+		for _, f := range hoststatus.OpenFaults(host) {
+			if f.Silenced {
+				names = append(names, f.Describe())
+			}
+		}
+		if len(names) > 0 && host.Spec.NodeUID == uids[host.Name] {
+			all[host.Name] = text.Some(names, maxSilenced)
+		}
+	}
+	return all
 }

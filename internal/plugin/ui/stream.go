@@ -6,7 +6,10 @@ import (
 	"io"
 	"net/http"
 	"reflect"
+	"strconv"
 	"time"
+
+	"github.com/fettle-dev/fettle/internal/decide/capacity"
 )
 
 // keepAlive is the longest silence on a stream. assets/stream.js reconnects after three times as long.
@@ -36,7 +39,7 @@ func (s *server) streamFleet(w http.ResponseWriter, r *http.Request) {
 		if !reflect.DeepEqual(sentOverview, &view) {
 			u.Overview, sentOverview = &view, &view
 		}
-		sentCells, u.Cells, u.Removed = diffCells(sentCells, current.nodes(), view.Group, current.objects.RackKey())
+		sentCells, u.Cells, u.Removed = current.diffCells(sentCells, view.Group)
 		var message any
 		if u.Overview != nil || len(u.Cells)+len(u.Removed) > 0 {
 			message = u
@@ -63,6 +66,47 @@ func (s *server) streamNode(w http.ResponseWriter, r *http.Request) {
 			message, sent = &d, &d
 		}
 		if !send(w, message) || !awaitChange(r, replaced, ownReplaced) {
+			return
+		}
+	}
+}
+
+func (s *server) streamTickets(w http.ResponseWriter, r *http.Request) {
+	s.streamView(w, r, func(current *snapshot) any { return current.tickets() })
+}
+
+func (s *server) streamTicket(w http.ResponseWriter, r *http.Request) {
+	s.streamView(w, r, func(current *snapshot) any { return current.sheet(r.URL.Query().Get("node")) })
+}
+
+func (s *server) streamHistory(w http.ResponseWriter, r *http.Request) {
+	const maxDays = int(capacity.MaxAge / (24 * time.Hour))
+	days, err := strconv.Atoi(r.URL.Query().Get("days"))
+	if err != nil || days < 1 || days > maxDays {
+		http.Error(w, "the parameter days must be from 1 to "+strconv.Itoa(maxDays), http.StatusBadRequest)
+		return
+	}
+	s.streamView(w, r, func(current *snapshot) any { return current.history(days, r.URL.Query().Get("node")) })
+}
+
+// restFactor is how many times longer a stream rests than its view took to compute, which limits the load of a large fleet.
+const restFactor = 5
+
+// streamView sends a view of the repairs whenever it has changed. Without them, it sends none, because it would be wrong.
+func (s *server) streamView(w http.ResponseWriter, r *http.Request, viewOf func(*snapshot) any) {
+	var sent any
+	for {
+		current, replaced := s.snapshots.latest()
+		started := time.Now()
+		var message any
+		if !current.omitted.has(topicRepairs) {
+			if view := viewOf(current); !reflect.DeepEqual(sent, view) {
+				message = view
+				sent = view
+			}
+		}
+		rest := min(restFactor*time.Since(started), keepAlive)
+		if !send(w, message) || !sleep(r.Context(), rest) || !awaitChange(r, replaced, nil) {
 			return
 		}
 	}

@@ -27,7 +27,7 @@ func TestGrouping(t *testing.T) {
 	}
 	s.Nodes[0].Labels["role"] = ""
 	equal(t, "labels", groupingLabels(s.Nodes), []string{rackLabel, "role", corev1.LabelTopologyZone})
-	cells, _, _ := diffCells(nil, s.Summarize(), "role", "")
+	cells, _, _ := newSnapshot(&s.Objects, testHints, "").diffCells(nil, "role")
 	equal(t, "an empty value and no label", []string{cells["gpu-0000"].Group, cells["gpu-0001"].Group}, []string{"(empty)", ""})
 
 	for key, want := range map[string]string{"": corev1.LabelTopologyZone, "unused": corev1.LabelTopologyZone, rackLabel: rackLabel} {
@@ -44,7 +44,7 @@ func TestNodeWithoutTheLabelStaysInTheGroupOfItsRack(t *testing.T) {
 	s.Nodes[0].Annotations = map[string]string{racks.Annotation: "clique=u.2"}
 	equal(t, "the default", defaultGroup(&s.Objects), "clique")
 	s.Nodes[1].Labels["clique"] = "00000000-0000-0000-0000-000000000000.0"
-	cells, _, _ := diffCells(nil, s.Summarize(), "clique", s.RackKey())
+	cells, _, _ := newSnapshot(&s.Objects, testHints, "").diffCells(nil, "clique")
 	equal(t, "a lost label and zeros", []string{cells["gpu-0000"].Group, cells["gpu-0001"].Group}, []string{"u.2", ""})
 }
 

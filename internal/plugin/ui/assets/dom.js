@@ -8,9 +8,11 @@ export function visible(text) {
   return String(text).replace(invisible, (c) => `\\u${c.charCodeAt(0).toString(16).padStart(4, '0')}`);
 }
 
+const drawings = new Set(['svg', 'rect', 'text']);
+
 // h returns an element. Strings become text nodes. Attributes and children that are false, null or undefined are left out.
 export function h(tag, attributes, ...children) {
-  const element = document.createElement(tag);
+  const element = drawings.has(tag) ? document.createElementNS('http://www.w3.org/2000/svg', tag) : document.createElement(tag);
   for (const [name, value] of Object.entries(attributes ?? {})) {
     if (value !== false && value != null) element.setAttribute(name, visible(value));
   }

@@ -3,12 +3,13 @@
 import { byID, h, render, visible } from './dom.js';
 import { applyCells, onlyShown, setFilter, setOpened, startMap } from './map.js';
 import { drawNode } from './node.js';
+import { drawPage, followPage, isPage } from './pages.js';
 import { drawOverview } from './panels.js';
-import { words } from './parts.js';
+import { address, count, words } from './parts.js';
 import { follow } from './stream.js';
 
 // The fragment of the address has the view, so a reload keeps it.
-const view = { group: null, node: '', text: '', state: '' };
+const view = { view: '', group: null, node: '', text: '', state: '', days: '', table: '', rows: '' };
 
 let overview = null;
 let details = null;
@@ -33,9 +34,16 @@ function stored(key, value) {
 function readAddress() {
   const given = new URLSearchParams(location.hash.slice(1));
   stored('token', given.get('token'));
-  Object.assign(view, { group: given.get('group'), node: given.get('node') ?? '', text: given.get('text') ?? '', state: given.get('state') ?? '' });
+  const before = { ...view };
+  for (const key of Object.keys(view)) view[key] = given.get(key) ?? '';
+  view.group = given.get('group') ?? before.group;
+  if (!isPage(view.view)) view.view = '';
   applyFilter({});
-  connect();
+  if (!overview || failure || given.has('token') || view.group !== before.group) followFleet();
+  followView();
+  if (!overview || (view.view === before.view && view.node === before.node)) return;
+  scrollTo(0, 0);
+  byID(view.view ? 'page' : (view.node && 'node') || 'map').focus({ preventScroll: true });
 }
 
 function writeAddress() {
@@ -46,7 +54,34 @@ function writeAddress() {
 // connect opens the streams. A hidden tab has none, because a browser allows only six connections to one server.
 function connect() {
   followFleet();
+  followView();
+}
+
+function followView() {
+  followPage(view, stored('token'), drawView);
+  drawView();
   followNode();
+}
+
+const omits = (topic) => Boolean(overview?.omitted?.includes(topic));
+
+// drawView shows the fleet or a page, and the links to the others.
+function drawView() {
+  document.querySelector('main').hidden = !overview || Boolean(view.view);
+  byID('fleet').hidden = omits('nodes');
+  document.body.classList.toggle('page', Boolean(view.view));
+  drawPage(view, overview);
+  const tab = (name, ...content) => h('a', { href: address({ view: name }), 'data-key': name, 'aria-current': view.view === name && 'page' }, content);
+  render(byID('views'), overview && [tab('', 'Fleet'),
+    !omits('repairs') && [tab('tickets', 'Tickets', overview.tickets > 0 && h('b', {}, count(overview.tickets))), tab('history', 'History')]]);
+}
+
+// changePage changes a page without a new entry in the browser's history.
+function changePage(change) {
+  Object.assign(view, change);
+  writeAddress();
+  if ('days' in change) followView();
+  else drawView();
 }
 
 function followFleet() {
@@ -57,7 +92,7 @@ function followFleet() {
     failure = '';
     if (update.overview) {
       overview = update.overview;
-      document.querySelector('main').hidden = false;
+      drawView();
       drawOverview(overview);
       drawGroups();
     }
@@ -71,13 +106,14 @@ function followFleet() {
 
 function followNode() {
   stopNode();
-  if (details?.name !== view.node) details = null;
-  byID('node').hidden = !view.node;
-  byID('panels').hidden = Boolean(view.node);
-  document.body.classList.toggle('opened', Boolean(view.node));
-  setOpened(view.node);
-  if (!view.node) return;
-  drawNode(view.node, details);
+  const name = view.view ? '' : view.node;
+  if (details?.name !== name) details = null;
+  byID('node').hidden = !name;
+  byID('panels').hidden = Boolean(name);
+  document.body.classList.toggle('opened', Boolean(name));
+  setOpened(name);
+  if (!name) return;
+  drawNode(name, details);
   if (document.hidden) return;
   stopNode = follow(`api/node?${new URLSearchParams({ name: view.node })}`, stored('token'), (update) => {
     details = update;
@@ -109,12 +145,17 @@ function drawGroups() {
 
 function applyFilter(change) {
   Object.assign(view, change);
+  writeAddress();
+  if (view.view) return;
   byID('search').value = view.text;
   setFilter({ text: view.text, state: view.state });
-  writeAddress();
 }
 
 function openNode(name) {
+  if (omits('nodes')) {
+    location.hash = address({ view: 'tickets', node: name });
+    return;
+  }
   if (!byID('node').contains(document.activeElement)) opener = document.activeElement;
   view.node = name;
   writeAddress();
@@ -163,6 +204,10 @@ document.addEventListener('click', ({ target }) => {
   if (button.id === 'theme') setTheme(themes[(themes.indexOf(document.documentElement.dataset.theme) + 1) % themes.length]);
   else if ('copy' in data) copy(button.previousSibling);
   else if ('close' in data) closeNode();
+  else if ('print' in data) print();
+  else if ('table' in data) changePage({ table: view.table ? '' : 'days' });
+  else if (data.days) changePage({ days: data.days });
+  else if (data.rows) changePage({ rows: data.rows });
   else if (data.panel) showPanel(byID(data.panel));
   else if (data.node) openNode(data.node);
   else if (data.state) applyFilter({ state: view.state === data.state ? '' : data.state });
@@ -172,8 +217,24 @@ document.addEventListener('click', ({ target }) => {
   }
 });
 
+// handlePageKey reports whether a key has a meaning on a page.
+function handlePageKey({ key, target }) {
+  const field = byID('page').querySelector('input');
+  const first = byID('page').querySelector('#tickets a');
+  if (key === '/' && field && target !== field) field.focus();
+  else if (key === 'Escape' && view.node && target !== field) location.hash = address({ view: view.view, days: view.days });
+  else if (key === 'Enter' && target.id === 'pick' && field.value.trim()) location.hash = address({ view: 'history', node: field.value.trim(), days: view.days });
+  else if (key === 'Enter' && target.id === 'find' && first) first.focus();
+  else return false;
+  return true;
+}
+
 document.addEventListener('keydown', (event) => {
   if (event.ctrlKey || event.metaKey) return;
+  if (view.view) {
+    if (handlePageKey(event)) event.preventDefault();
+    return;
+  }
   const typing = event.target === byID('search');
   if (event.key === '/' && !typing) byID('search').select();
   else if (event.key === 'Escape' && view.node && !typing) closeNode();
@@ -186,6 +247,7 @@ document.addEventListener('keydown', (event) => {
 });
 
 byID('search').addEventListener('input', ({ target }) => applyFilter({ text: target.value }));
+byID('page').addEventListener('input', ({ target }) => target.id === 'find' && changePage({ text: target.value }));
 byID('group').addEventListener('change', ({ target }) => {
   view.group = target.value;
   writeAddress();
@@ -195,7 +257,7 @@ document.addEventListener('visibilitychange', connect);
 addEventListener('hashchange', readAddress);
 
 // Ages change without an update.
-setInterval(() => view.node && drawNode(view.node, details), 20000);
+setInterval(() => (view.view ? drawView() : view.node && drawNode(view.node, details)), 20000);
 
 setTheme();
 startMap(openNode);

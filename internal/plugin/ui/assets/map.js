@@ -16,8 +16,11 @@ const maxFew = 24;
 // The pixels that the title of a group needs after its name.
 const countWidth = 76;
 
-// The legend filters by a verdict, or by this.
-const noPods = 'NoPods';
+// The legend filters by a verdict, or by one of these.
+const traits = {
+  Silenced: { label: 'Silenced fault', mark: 'silenced', has: (cell) => cell.silenced },
+  NoPods: { label: 'Out of service', mark: '', has: (cell) => cell.noPods },
+};
 
 const cells = new Map(); // by node name: what the plugin sent, and the element
 const cellOf = new WeakMap(); // by element
@@ -31,7 +34,7 @@ let lastID = 0;
 let box = { width: 0, height: 0 }; // the room for the groups
 
 const isProblem = (cell) => verdicts[cell.verdict].problem;
-const hasState = (cell, state) => (state === noPods ? cell.noPods : cell.verdict === state);
+const hasState = (cell, state) => (Object.hasOwn(traits, state) ? traits[state].has(cell) : cell.verdict === state);
 
 // applyCells applies one message of the fleet stream.
 export function applyCells({ reset, cells: changed = [], removed = [] }) {
@@ -43,7 +46,7 @@ export function applyCells({ reset, cells: changed = [], removed = [] }) {
   }
   let moved = removed.length > 0;
   for (const name of removed) cells.delete(name);
-  for (const { name, group = '', verdict, reason = '', noPods: closed = false } of changed) {
+  for (const { name, group = '', verdict, reason = '', noPods = false, silenced = '' } of changed) {
     if (!cells.has(name)) {
       const element = h('div', { id: `cell-${++lastID}`, role: 'option', 'aria-selected': String(name === opened), 'data-name': name });
       cells.set(name, { name, element });
@@ -51,9 +54,9 @@ export function applyCells({ reset, cells: changed = [], removed = [] }) {
     }
     const cell = cells.get(name);
     moved ||= cell.group !== group;
-    Object.assign(cell, { group, verdict, reason, noPods: closed });
-    cell.element.className = `cell ${verdict}`;
-    cell.element.dataset.status = visible(reason || verdicts[verdict].label);
+    Object.assign(cell, { group, verdict, reason, noPods, silenced });
+    cell.element.className = `cell ${verdict}${silenced && ' silenced'}`;
+    cell.element.dataset.status = visible(reason || (silenced && 'Silenced fault') || verdicts[verdict].label);
     cell.element.setAttribute('aria-label', visible(`${name}: ${describe(cell)}`));
   }
   if (moved) {
@@ -62,7 +65,7 @@ export function applyCells({ reset, cells: changed = [], removed = [] }) {
   draw();
 }
 
-const describe = (cell) => [verdicts[cell.verdict].label, cell.reason, cell.noPods && 'takes no pods'].filter(Boolean).join(', ');
+const describe = (cell) => [verdicts[cell.verdict].label, cell.reason, cell.noPods && 'takes no pods', cell.silenced && `silenced: ${cell.silenced}`].filter(Boolean).join(', ');
 
 // setFilter shows only the nodes that have the state and contain every word of the text.
 export function setFilter(next) {
@@ -85,7 +88,7 @@ function draw() {
   const words = filter.text.toLowerCase().split(/\s+/).filter(Boolean);
   const position = shown.indexOf(cursor);
   shown = sorted.filter((cell) => (!filter.state || hasState(cell, filter.state))
-    && words.every((word) => `${cell.name} ${cell.group} ${cell.reason}`.toLowerCase().includes(word)));
+    && words.every((word) => `${cell.name} ${cell.group} ${cell.reason} ${cell.silenced}`.toLowerCase().includes(word)));
 
   const members = Map.groupBy(shown, (cell) => cell.group);
   for (const name of groups.keys()) {
@@ -148,11 +151,11 @@ function widest(texts, weight = 400) {
 }
 
 function drawLegend() {
-  render(byID('legend'), Object.entries({ ...verdicts, [noPods]: { label: 'Out of service' } }).map(([state, { label }]) => {
+  render(byID('legend'), Object.entries({ ...verdicts, ...traits }).map(([state, { label, mark: shape = state }]) => {
     const total = sorted.filter((cell) => hasState(cell, state)).length;
     const pressed = filter.state === state;
     return (total > 0 || pressed) && h('button', { type: 'button', 'data-key': state, 'data-state': state, 'aria-pressed': String(pressed) },
-      state !== noPods && mark(state), label, h('b', {}, count(total)));
+      shape && mark(shape), label, h('b', {}, count(total)));
   }));
 }
 

@@ -1,10 +1,10 @@
 // The panel of one node.
 
 import { byID, h, render } from './dom.js';
-import { actions, age, count, excerpt, mark, message, state, verdicts, words } from './parts.js';
+import { actions, age, count, excerpt, facts, link, mark, message, state, verdicts, words } from './parts.js';
 
 // Each section is a function of the node's details. It returns nothing if it has nothing to show.
-const lead = [brief, nextSteps];
+const lead = [brief, silenced, nextSteps];
 const evidence = [conditions, why, checks, timeline];
 
 // These limits keep the first command on the screen. The sections below have the rest.
@@ -28,19 +28,19 @@ export function drawNode(name, details) {
 
 const section = (title, ...content) => h('section', { 'data-key': title }, h('h3', {}, title), content);
 
-const facts = (list) => list.length > 0
-  && h('dl', { class: 'facts' }, list.map(({ label, text }) => [h('dt', {}, label), h('dd', {}, words(excerpt(text)))]));
-
 const more = (list, shown) => list.length > shown && h('span', { class: 'muted' }, `and ${count(list.length - shown)} more`);
 
-function brief({ brief: { findings = [], progress = [] }, explanation, node }) {
+function brief({ brief: { findings = [], progress = [] }, explanation, node, name, links, silenced: hidden }) {
+  const pages = links && h('span', { class: 'line' },
+    node.verdict !== 'Healthy' && link({ view: 'tickets', node: name }, 'Ticket'), link({ view: 'history', node: name }, 'History'));
+  const opening = (title, ...content) => h('section', { 'data-key': title }, h('div', { class: 'split' }, h('h3', {}, title), pages), content);
   const [first, ...others] = findings;
   if (!first) {
-    const text = node.verdict === 'Healthy' ? 'Nothing is wrong with this node.' : explanation.summary;
-    return section('State', h('p', {}, words(text)), facts(progress));
+    const text = node.verdict === 'Healthy' && !hidden ? 'Nothing is wrong with this node.' : explanation.summary;
+    return opening('State', h('p', {}, words(text)), facts(progress));
   }
   const { parts = [] } = first;
-  return section('What is wrong',
+  return opening('What is wrong',
     h('div', { class: `finding ${first.verdict}` },
       h('p', { class: 'line' }, state(first.verdict, excerpt(first.reason)), h('span', { class: 'muted' }, words(excerpt(first.source))), age(first.since)),
       message(excerpt(first.message)),
@@ -48,6 +48,10 @@ function brief({ brief: { findings = [], progress = [] }, explanation, node }) {
     others.length > 0 && h('p', { class: 'line' }, h('span', { class: 'muted' }, 'Also'),
       others.slice(0, maxOtherFindings).map((other) => state(other.verdict, excerpt(other.reason))), more(others, maxOtherFindings)),
     facts(progress));
+}
+
+function silenced(details) {
+  return details.silenced && section('Silenced faults', h('p', {}, state('silenced', details.silenced)));
 }
 
 function nextSteps({ explanation, node }) {
@@ -65,12 +69,13 @@ function conditions({ conditions: list = [], failingConditions = [] }) {
   return list.length > 0 && section('Conditions', h('ul', { class: 'conditions' }, failing.map((c) => row(c, true)), others.map((c) => row(c, false))));
 }
 
-function why({ explanation: { summary, chain } }) {
+function why({ explanation: { summary, chain }, limited }) {
   return section('Why',
     h('p', { class: 'summary' }, words(summary)),
-    chain?.length > 0 && h('ol', { class: 'chain' }, chain.map((link) => h('li', {},
-      h('span', { class: 'muted' }, link.kind),
-      h('div', {}, link.name && h('b', {}, words(link.name)), message(link.text))))));
+    chain?.length > 0 && h('ol', { class: 'chain' }, chain.map((step) => h('li', {},
+      h('span', { class: 'muted' }, step.kind),
+      h('div', {}, step.name && h('b', {}, words(step.name)), message(step.text))))),
+    message(limited && 'Taints, cordons and advice are left out, because you may not read all that can close a node.'));
 }
 
 function checks({ health, node }) {

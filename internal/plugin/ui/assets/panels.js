@@ -1,10 +1,11 @@
 // The figures above the map and the panels beside it.
 
 import { byID, h, render } from './dom.js';
-import { actions, command, count, excerpt, mark, message, nodeLink, state, words } from './parts.js';
+import { actions, age, command, count, excerpt, link, mark, message, nodeLink, state, words } from './parts.js';
+import { ticketLink } from './tickets.js';
 
 // Each panel is a function of the overview. It returns nothing if it has nothing to show.
-const panels = [attention, warnings, expected, silences, repairs, rollouts];
+const panels = [attention, tickets, warnings, expected, silences, repairs, rollouts];
 
 // A compartment shows its latest batches, and a node the first pods that block its drain.
 const maxBatches = 24;
@@ -20,7 +21,7 @@ export function drawOverview(overview) {
     h('dd', { title: figure.detail }, words(excerpt(figure.detail, maxDetail))),
     figure.note && h('dd', { class: 'note muted' }, figure.note))));
   const drawn = panels.map((draw) => draw(overview)).filter(Boolean);
-  render(byID('panels'), index(drawn.slice(1)), drawn);
+  render(byID('panels'), drawn.length > 1 && index(drawn.slice(1)), drawn, omissions(overview));
 }
 
 // index links to the panels that a long list of problems can push off the screen.
@@ -36,8 +37,8 @@ function panel(id, title, total, ...content) {
 
 const heading = (...content) => h('h3', { class: 'split' }, content);
 
-function attention({ problems = [], moreProblems = 0 }) {
-  return panel('attention', 'Needs a person', problems.length + moreProblems,
+function attention({ problems = [], moreProblems = 0, limited }) {
+  return !limited && panel('attention', 'Needs a person', problems.length + moreProblems,
     problems.length === 0 && h('p', { class: 'empty' }, 'Nothing needs a person.'),
     problems.map((problem) => h('article', { 'data-key': `${problem.reason} ${problem.verdict ?? problem.subject} ${problem.switchOff || !problem.verdict ? problem.nodes?.[0] : ''}` },
       heading(state(problem.verdict ?? 'Failed', problem.reason), subject(problem)),
@@ -48,6 +49,18 @@ function attention({ problems = [], moreProblems = 0 }) {
       problem.silenceCommand && message('If it is a false alarm:'),
       command(problem.silenceCommand))),
     moreProblems > 0 && h('p', { class: 'empty' }, `and ${count(moreProblems)} more`));
+}
+
+function tickets({ limited, omitted, tickets: total, oldestTickets: list = [] }) {
+  return limited && !omitted.includes('repairs') && panel('oldest', 'Oldest tickets', total,
+    list.length === 0 ? h('p', { class: 'empty' }, 'No node has a ticket.') : h('article', {}, h('ul', { class: 'rows' },
+      list.map((t) => h('li', { 'data-key': t.node }, mark('Event'), ticketLink(t.node), age(t.since), message([t.faults.join(', '), t.parts].filter(Boolean).join(': ')))),
+      h('li', {}, link({ view: 'tickets' }, 'All tickets')))));
+}
+
+// omissions names what the page leaves out.
+function omissions({ omitted }) {
+  return omitted && h('p', { id: 'omitted', class: 'muted', 'data-key': 'omitted' }, `Left out, because your role may not read them: ${omitted.join(', ')}.`);
 }
 
 function warnings(overview) {
@@ -103,8 +116,8 @@ function repairs({ repairs: view }) {
     windows.length > 0 && h('article', { 'data-key': 'windows' }, h('h3', {}, 'Windows'), windows.map((text) => message(text))));
 }
 
-function rollouts({ rollouts: list = [] }) {
-  return panel('rollouts', 'Rollouts', list.length,
+function rollouts({ rollouts: list = [], limited }) {
+  return !limited && panel('rollouts', 'Rollouts', list.length,
     list.length === 0 && h('p', { class: 'empty' }, 'The cluster has no NodeWrights.'),
     list.map(rollout));
 }

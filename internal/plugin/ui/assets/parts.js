@@ -43,16 +43,23 @@ export const state = (verdict, text) => h('span', { class: 'state' }, mark(verdi
 const numbers = new Intl.NumberFormat('en');
 export const count = (n) => numbers.format(n);
 
+// duration returns a length of time in milliseconds as a rounded-down number with a unit.
+export function duration(length) {
+  const minutes = Math.floor(length / 60000);
+  if (minutes < 1) return `${Math.max(Math.floor(length / 1000), 0)} s`;
+  if (minutes < 120) return `${minutes} min`;
+  return minutes < 2880 ? `${Math.floor(minutes / 60)} h` : `${Math.floor(minutes / 1440)} d`;
+}
+
 // age returns an element with the time that has passed since an RFC 3339 time.
 export function age(time) {
   if (!time) return null;
-  const minutes = Math.floor((Date.now() - Date.parse(time)) / 60000);
-  let text = `${Math.floor(minutes / 1440)} d ago`;
-  if (minutes < 1) text = 'just now';
-  else if (minutes < 120) text = `${minutes} min ago`;
-  else if (minutes < 2880) text = `${Math.floor(minutes / 60)} h ago`;
-  return h('time', { datetime: time, title: new Date(time).toString() }, text);
+  const length = Date.now() - Date.parse(time);
+  return h('time', { datetime: time, title: new Date(time).toString() }, length < 60000 ? 'just now' : `${duration(length)} ago`);
 }
+
+// utc returns a time for a text that is read later or elsewhere.
+export const utc = (time) => (time ? `${new Date(time).toISOString().slice(0, 16).replace('T', ' ')} UTC` : '');
 
 // command returns a command line with a button that copies it.
 export function command(line) {
@@ -67,3 +74,18 @@ export const actions = (list) => (list ?? []).map((action) => h('div', { class: 
 export const nodeLink = (name) => h('button', { type: 'button', class: 'link', 'data-node': name, 'data-key': name }, words(name));
 
 export const message = (text) => text && h('p', { class: 'message' }, words(text));
+
+// address returns the fragment for a view. main.js has its keys.
+export const address = (view) => `#${new URLSearchParams(Object.entries(view).filter(([, value]) => value))}`;
+
+export const link = (view, ...content) => h('a', { class: 'link', href: address(view) }, content);
+
+// facts returns labelled texts, each cut to about a length.
+export const facts = (list, length) => list.length > 0
+  && h('dl', { class: 'facts' }, list.map(({ label, text }) => [h('dt', {}, label), h('dd', {}, words(excerpt(text, length)))]));
+
+// table returns rows below their headings. A heading can be a pair with a class.
+export function table(id, headings, rows) {
+  const heading = ([content, kind]) => h('th', { scope: 'col', class: kind }, content);
+  return h('div', { class: 'scroll', 'data-key': id }, h('table', { id }, h('thead', {}, h('tr', {}, headings.map((one) => heading([one].flat())))), h('tbody', {}, rows)));
+}

@@ -1,0 +1,260 @@
+package ui
+
+import (
+	"slices"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/fettle-dev/fettle/internal/decide/maintenance"
+	"github.com/fettle-dev/fettle/internal/decide/parts"
+	"github.com/fettle-dev/fettle/internal/plugin/fleet"
+	"github.com/fettle-dev/fettle/internal/reasons"
+	"github.com/fettle-dev/fettle/internal/text"
+)
+
+// ticketList is the message of the stream of tickets. assets/tickets.js draws it.
+type ticketList struct {
+	// Tickets has the oldest first.
+	Tickets []ticketRow `json:"tickets"`
+}
+
+// ticketRow is a node that waits, or the nodes of a rack that share a ticket.
+type ticketRow struct {
+	Node string `json:"node"`
+	// Rack and Others are set for the ticket of a rack.
+	Rack     string    `json:"rack,omitempty"`
+	Others   []string  `json:"others,omitempty"`
+	Place    string    `json:"place,omitempty"`
+	Since    time.Time `json:"since"`
+	WaitsFor string    `json:"waitsFor"`
+	// Safe is yes, no, unknown, or a count of nodes.
+	Safe   string   `json:"safe"`
+	Open   bool     `json:"open,omitempty"`
+	Faults []string `json:"faults"`
+	Parts  string   `json:"parts,omitempty"`
+	Action string   `json:"action"`
+}
+
+func (s *snapshot) listTickets() ticketList {
+	list := ticketList{Tickets: []ticketRow{}}
+	label := defaultGroup(s.objects)
+	places := map[string]string{}
+	for i := range s.objects.Nodes {
+		places[s.objects.Nodes[i].Name] = s.objects.Nodes[i].Labels[label]
+	}
+	all := s.objects.Tickets(s.hints).Tickets
+	for i := range all {
+		row := rowOf(&all[i])
+		row.Place = places[row.Node]
+		if r := all[i].Rack; r != nil {
+			row.Rack = r.Name
+			row.Safe = r.CountSafe()
+			row.Faults = r.Reasons
+			row.Parts = ""
+			row.Action = r.Action
+			row.Open = slices.ContainsFunc(r.Nodes, func(t fleet.Ticket) bool { return t.Open })
+			for j := range r.Nodes {
+				if name := r.Nodes[j].Node; name != row.Node {
+					row.Others = append(row.Others, name)
+				}
+			}
+		}
+		list.Tickets = append(list.Tickets, row)
+	}
+	return list
+}
+
+func rowOf(t *fleet.Ticket) ticketRow {
+	faults, faulty := t.OpenWork()
+	row := ticketRow{
+		Node: t.Node, Since: t.WaitsSince(), WaitsFor: t.WaitsFor, Safe: t.SafeToSwitchOff.Word(), Open: t.Open,
+		Faults: append([]string{}, faults...), Parts: text.Some(faulty, fleet.MaxListedParts), Action: t.NoTask(),
+	}
+	if len(t.Tasks) > 0 {
+		row.Action = t.Tasks[0].Action
+	}
+	return row
+}
+
+// A sheet has this many of the latest earlier faults, and of the latest lines of each check's kernel log.
+const (
+	maxEarlier  = 5
+	maxLogLines = 3
+)
+
+// sheet is the message of one ticket's stream. assets/sheet.js draws it.
+type sheet struct {
+	Node string `json:"node"`
+	// Found is false if no object has the node's name. The rest is then empty.
+	Found    bool          `json:"found"`
+	State    fleet.Verdict `json:"state,omitempty"`
+	Since    time.Time     `json:"since,omitzero"`
+	WaitsFor string        `json:"waitsFor,omitempty"`
+	Open     bool          `json:"open,omitempty"`
+	// Safe is yes, no or unknown.
+	Safe       string   `json:"safe,omitempty"`
+	SafeDetail string   `json:"safeDetail,omitempty"`
+	Warnings   []string `json:"warnings,omitempty"`
+
+	Rack        *rackSheet           `json:"rack,omitempty"`
+	Tasks       []task               `json:"tasks,omitempty"`
+	NoTask      string               `json:"noTask,omitempty"`
+	Host        []fleet.Fact         `json:"host,omitempty"`
+	Slots       []slot               `json:"slots,omitempty"`
+	SlotsNote   string               `json:"slotsNote,omitempty"`
+	Faults      []sheetFault         `json:"faults,omitempty"`
+	Earlier     []fleet.EarlierFault `json:"earlier,omitempty"`
+	MoreEarlier int                  `json:"moreEarlier,omitempty"`
+	Steps       []fleet.NextStep     `json:"steps,omitempty"`
+	// Command prints all that the sheet leaves out.
+	Command string `json:"command,omitempty"`
+}
+
+type rackSheet struct {
+	Name  string           `json:"name"`
+	Facts []fleet.Fact     `json:"facts"`
+	Nodes []ticketRow      `json:"nodes"`
+	Steps []fleet.NextStep `json:"steps,omitempty"`
+}
+
+type task struct {
+	Action    string `json:"action"`
+	Reason    string `json:"reason"`
+	Diagnosis string `json:"diagnosis,omitempty"`
+	// Parts has the place and the identity of each part.
+	Parts []fleet.Fact `json:"parts,omitempty"`
+}
+
+type slot struct {
+	fleet.Slot
+	Noun string `json:"noun"`
+}
+
+type sheetFault struct {
+	Reason string       `json:"reason"`
+	Since  time.Time    `json:"since,omitzero"`
+	Facts  []fleet.Fact `json:"facts,omitempty"`
+	Log    []string     `json:"log,omitempty"`
+}
+
+func (s *snapshot) sheet(node string) sheet {
+	o := s.objects
+	t := o.Ticket(node, "", s.hints)
+	// Without the Nodes, only a quarantine shows what is left to do.
+	if t.WaitsFor == "" && (o.NodesUnread || t.Current == nil && len(t.Faults) == 0) {
+		return sheet{Node: node}
+	}
+	earlier := t.EarlierFaults[max(len(t.EarlierFaults)-maxEarlier, 0):]
+	view := sheet{
+		Node: node, Found: true, State: t.State, Since: t.WaitsSince(), WaitsFor: t.WaitsFor, Open: t.Open && len(t.Tasks) > 0,
+		Safe: t.SafeToSwitchOff.Word(), SafeDetail: maintenance.SwitchOffCause(t.SafeToSwitchOff.Message), Warnings: t.Warnings,
+		NoTask: t.NoTask(), Host: t.HostFacts(), MoreEarlier: len(t.EarlierFaults) - len(earlier), Steps: t.NextSteps(),
+	}
+	if !o.NodesUnread {
+		view.Command = s.hints.Plugin("ticket", node)
+	}
+	if label := defaultGroup(o); t.Current != nil {
+		view.addPlace(label, find(o.Nodes, func(n *corev1.Node) bool { return n.Name == node }).Labels[label])
+	}
+	if t.WaitsFor != "" {
+		view.addRack(o.RackTicketOf(node, s.hints))
+	}
+	view.addSlots(o, &t)
+	for i := range t.Tasks {
+		view.Tasks = append(view.Tasks, taskOf(&t.Tasks[i]))
+	}
+	for i := range t.Faults {
+		view.Faults = append(view.Faults, faultOf(&t.Faults[i]))
+	}
+	for i := range earlier {
+		view.Earlier = append(view.Earlier, earlier[i].AsEarlier())
+	}
+	return view
+}
+
+// addPlace adds the label that groups the map, which is usually the rack.
+func (view *sheet) addPlace(label, value string) {
+	if value != "" {
+		view.Host = slices.Insert(view.Host, 0, fleet.Fact{Label: "Place", Text: label + "=" + value})
+	}
+}
+
+func (view *sheet) addRack(r *fleet.RackTicket) {
+	if r == nil {
+		return
+	}
+	view.Rack = &rackSheet{Name: r.Name, Facts: r.Facts(), Steps: r.NextSteps()}
+	for i := range r.Nodes {
+		row := rowOf(&r.Nodes[i])
+		row.Place = text.Prefixed("tray ", r.Nodes[i].Location.Tray)
+		view.Rack.Nodes = append(view.Rack.Nodes, row)
+	}
+}
+
+func (view *sheet) addSlots(o *fleet.Objects, t *fleet.Ticket) {
+	slots, complete := o.Slots(t)
+	for _, one := range slots {
+		view.Slots = append(view.Slots, slot{one, parts.Noun(one.Kind)})
+	}
+	var notes []string
+	switch {
+	case len(slots) == 0:
+		notes = append(notes, "No agent has reported GPUs or cards of this server.")
+	case t.Current == nil:
+		notes = append(notes, "These are the parts at the time of the fault.")
+	case !t.Current.Reporting:
+		notes = append(notes, "The agent is silent. This is its last report.")
+	}
+	if !complete {
+		notes = append(notes, "Some parts are left out.")
+	}
+	view.SlotsNote = text.Join(" ", notes...)
+}
+
+func taskOf(t *fleet.Task) task {
+	view := task{Action: t.Action, Reason: t.Reason, Diagnosis: t.Diagnosis}
+	for _, p := range t.Parts {
+		view.Parts = append(view.Parts, fleet.Fact{Label: parts.Place(p), Text: text.Join(", ",
+			text.Prefixed("serial ", p.Serial), p.Model, text.Prefixed("part number ", p.PartNumber), p.UUID)})
+	}
+	for _, subject := range t.Subjects {
+		named := fleet.PartsNamed(t.Parts, subject)
+		if len(named) == 0 || subject != named[0].Address && subject != named[0].Name { // a fan, or a port of a card
+			view.Parts = append(view.Parts, fleet.Fact{Label: subject})
+		}
+	}
+	return view
+}
+
+func faultOf(in *fleet.Incident) sheetFault {
+	view := sheetFault{Reason: in.Reason, Since: in.Since}
+	add := func(label, value string) {
+		if value != "" {
+			view.Facts = append(view.Facts, fleet.Fact{Label: label, Text: value})
+		}
+	}
+	for _, c := range in.Checks {
+		add("Check", text.Join(": ", c.Check, reasons.WithoutCommands(c.Message)))
+		for _, line := range c.KernelLog[max(len(c.KernelLog)-maxLogLines, 0):] {
+			if !slices.Contains(view.Log, line) {
+				view.Log = append(view.Log, line)
+			}
+		}
+	}
+	m := in.Maintenance
+	if m == nil {
+		add("Tried", "nothing; no repair has started")
+		return view
+	}
+	add("Maintenance", m.Name+", "+m.State())
+	for _, a := range m.Tried() {
+		add("Tried", fleet.DescribeAttempt(&a))
+	}
+	add("Parts", m.PartChanges)
+	add("Note", m.Note)
+	if m.FailedReleases > 0 && m.Recheck != nil {
+		add("Last verification", fleet.DescribeAttempt(m.Recheck))
+	}
+	return view
+}
