@@ -120,7 +120,6 @@ func stepsOf(t *testing.T) func(name string, run func(*testing.T)) {
 
 func TestSlurm(t *testing.T) {
 	t.Parallel()
-	tier.Full(t)
 	tier.Root(t)
 	f := startSlurm(t)
 	const (
@@ -226,7 +225,8 @@ func (f slurmFixture) crash(t *testing.T) {
 // returnFaulty queues a job, and starts the units as a boot does. The job must wait until the node is repaired.
 func (f slurmFixture) returnFaulty(t *testing.T, wantState string) {
 	t.Helper()
-	f.sh(t, "cd /srv; rm -f job; sbatch --wrap='echo done >job'; systemctl start slurmd nodeagent")
+	// systemd orders only the jobs that it has, and systemctl would submit two units one after the other.
+	f.sh(t, "cd /srv; rm -f job; sbatch --wrap='echo done >job'; systemctl start multi-user.target")
 	f.awaitOutput(t, "scontrol show node", "State="+wantState+" ")
 	containsAll(t, f.sh(t, "squeue --noheader --format=%T; test ! -e /srv/job"), "PENDING")
 	f.repairOwnCheck(t)
@@ -242,7 +242,6 @@ func (f slurmFixture) runHealthCheck(t *testing.T) {
 // TestSlurmNodeReturnsWithFault has no periodic check, so only the run at slurmd's start can drain the node.
 func TestSlurmNodeReturnsWithFault(t *testing.T) {
 	t.Parallel()
-	tier.Full(t)
 	tier.Root(t)
 	f := startSlurm(t)
 	f.sh(t, `mkdir /etc/systemd/system/nodeagent.service.d
@@ -264,9 +263,10 @@ func TestSlurmNodeReturnsWithFault(t *testing.T) {
 		f.breakOwnCheck(t)
 		for _, option := range []string{"nextstate=RESUME", "ASAP"} {
 			f.runHealthCheck(t)
-			f.sh(t, "scontrol reboot "+option+" gpu-17")
+			// Slurm compares whole seconds, and the request must lie between two boots.
+			f.sh(t, "sleep 2; scontrol reboot "+option+" gpu-17")
 			f.awaitOutput(t, "scontrol show node", "REBOOT_ISSUED")
-			f.sh(t, "sleep 1; systemctl restart slurmd") // the boot must be later than the request, in whole seconds
+			f.sh(t, "sleep 1; systemctl restart slurmd")
 			f.awaitOutput(t, showSlurmNode, "idle none")
 		}
 		f.sh(t, "rm /etc/default/slurmd")
