@@ -76,8 +76,9 @@ spec:
                 description: silences has the faults that the active Silences select
                   on this node.
                 items:
-                  description: SilencedFault selects faults of a host, for a limited
-                    time.
+                  description: |-
+                    SilencedFault selects faults of a host, for a limited time. Codes and serial numbers have no fields of their own, because an earlier
+                    release would drop those, and then silence more.
                   properties:
                     check:
                       description: check limits the silence to one check, for a reason
@@ -93,13 +94,16 @@ spec:
                       pattern: ^([1-8][0-9]{3}-[0-9]{2}-[0-9]{2}T([01][0-9]|2[0-3]):[0-5][0-9]:[0-5][0-9](\.[0-9]{1,9})?(Z|[+-]([01][0-9]|2[0-3]):[0-5][0-9])|9[0-9]{3}-[0-9]{2}-[0-9]{2}T([01][0-9]|2[0-3]):[0-5][0-9]:[0-5][0-9](\.[0-9]{1,9})?Z)$
                       type: string
                     part:
-                      description: part limits the silence to one part, such as FAN3,
-                        mlx5_2/1 or 0000:1b:00.0. Its case does not matter.
+                      description: |-
+                        part limits the silence to one part, such as FAN3, mlx5_2/1 or 0000:1b:00.0. Its case does not matter. A PCI address can be as
+                        lspci, nvidia-smi or the kernel prints it. With the serial number of a GPU, an RDMA card or a disk, the silence follows that part.
                       maxLength: 256
                       minLength: 1
                       type: string
                     reason:
-                      description: reason is the reason of the fault, such as FanFailed.
+                      description: reason is the reason of the fault, such as FanFailed,
+                        or one of its codes, such as Xid119. A reason covers all of
+                        its codes.
                       maxLength: 63
                       pattern: ^[A-Z][A-Za-z0-9]*$
                       type: string
@@ -269,6 +273,15 @@ spec:
                         All but the last mean that the node should take no new job.
                       maxLength: 32
                       type: string
+                    codes:
+                      description: codes are the error codes of the latest occurrence,
+                        such as Xid119. Agents before 0.6.0 omit them.
+                      items:
+                        maxLength: 63
+                        type: string
+                      maxItems: 128
+                      type: array
+                      x-kubernetes-list-type: atomic
                     end:
                       description: end is when it ended. It is absent while the fault
                         is open.
@@ -666,6 +679,21 @@ spec:
                             absent while the status is unknown, and agents before 0.5.0 omit it.
                           maxLength: 32
                           type: string
+                        codes:
+                          additionalProperties:
+                            description: FaultCodes are the error codes that one reason
+                              has on one part.
+                            items:
+                              maxLength: 63
+                              type: string
+                            maxItems: 128
+                            type: array
+                            x-kubernetes-list-type: atomic
+                          description: codes has the error codes of each subject,
+                            such as Xid119. The empty key has those without a subject.
+                            Agents before 0.6.0 omit it.
+                          maxProperties: 17
+                          type: object
                         condition:
                           description: condition is the type of the node condition
                             that the check feeds. Older agents omit it.

@@ -1397,6 +1397,21 @@ spec:
                             absent while the status is unknown, and agents before 0.5.0 omit it.
                           maxLength: 32
                           type: string
+                        codes:
+                          additionalProperties:
+                            description: FaultCodes are the error codes that one reason
+                              has on one part.
+                            items:
+                              maxLength: 63
+                              type: string
+                            maxItems: 128
+                            type: array
+                            x-kubernetes-list-type: atomic
+                          description: codes has the error codes of each subject,
+                            such as Xid119. The empty key has those without a subject.
+                            Agents before 0.6.0 omit it.
+                          maxProperties: 17
+                          type: object
                         condition:
                           description: condition is the type of the node condition
                             that the check feeds. Older agents omit it.
@@ -1570,6 +1585,21 @@ spec:
                             absent while the status is unknown, and agents before 0.5.0 omit it.
                           maxLength: 32
                           type: string
+                        codes:
+                          additionalProperties:
+                            description: FaultCodes are the error codes that one reason
+                              has on one part.
+                            items:
+                              maxLength: 63
+                              type: string
+                            maxItems: 128
+                            type: array
+                            x-kubernetes-list-type: atomic
+                          description: codes has the error codes of each subject,
+                            such as Xid119. The empty key has those without a subject.
+                            Agents before 0.6.0 omit it.
+                          maxProperties: 17
+                          type: object
                         condition:
                           description: condition is the type of the node condition
                             that the check feeds. Older agents omit it.
@@ -1931,6 +1961,20 @@ spec:
                   check:
                     description: check is the name of the failed check.
                     type: string
+                  codes:
+                    additionalProperties:
+                      description: FaultCodes are the error codes that one reason
+                        has on one part.
+                      items:
+                        maxLength: 63
+                        type: string
+                      maxItems: 128
+                      type: array
+                      x-kubernetes-list-type: atomic
+                    description: codes has the error codes that the check reports
+                      for each subject.
+                    maxProperties: 17
+                    type: object
                   condition:
                     description: condition is the type of the node condition.
                     type: string

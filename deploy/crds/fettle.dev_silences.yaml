@@ -141,13 +141,16 @@ spec:
                 type: object
                 x-kubernetes-map-type: atomic
               part:
-                description: part limits the silence to one part, such as FAN3, mlx5_2/1
-                  or 0000:1b:00.0. Its case does not matter.
+                description: |-
+                  part limits the silence to one part, such as FAN3, mlx5_2/1 or 0000:1b:00.0. Its case does not matter. A PCI address can be as
+                  lspci, nvidia-smi or the kernel prints it. With the serial number of a GPU, an RDMA card or a disk, the silence follows that part.
                 maxLength: 256
                 minLength: 1
                 type: string
               reason:
-                description: reason is the reason of the fault, such as FanFailed.
+                description: reason is the reason of the fault, such as FanFailed,
+                  or one of its codes, such as Xid119. A reason covers all of its
+                  codes.
                 maxLength: 63
                 pattern: ^[A-Z][A-Za-z0-9]*$
                 type: string

@@ -18,7 +18,10 @@ import (
 
 // setHardware calls Engine.SetHardware. It returns immediately and may be called from any goroutine.
 func (d *healthLoop) setHardware(h *fettlev1alpha1.HostHardware) {
-	d.scheduler.Do(func() { d.afterUpdate(d.engine.SetHardware(h, time.Now())) })
+	d.scheduler.Do(func() {
+		d.afterUpdate(d.engine.SetHardware(h, time.Now()))
+		d.rerunSilenced()
+	})
 }
 
 // release calls Engine.Release, and lets the checks forget the parts. It must run in the health loop.

@@ -21,7 +21,7 @@ func (d *healthLoop) setSilences(silences []fettlev1alpha1.SilencedFault) {
 	d.rerunSilenced()
 }
 
-// rerunSilenced runs the checks with silenced faults, whose silences may have ended.
+// rerunSilenced runs the checks with silenced faults, whose silences may have ended or whose parts may have changed.
 func (d *healthLoop) rerunSilenced() {
 	for _, f := range d.last.Faults {
 		if f.Silenced && f.IsOpen() {

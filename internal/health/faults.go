@@ -66,6 +66,7 @@ func (e *Engine) observation(i int, state CheckState) Observation {
 // SetHardware calls Record.SetHardware, and reports whether Report changed.
 func (e *Engine) SetHardware(hardware *fettlev1alpha1.HostHardware, at time.Time) (changed bool) {
 	e.record.SetHardware(hardware, at)
+	e.applySilences(at) // a silence can name a serial number that was not known
 	return e.settle(at)
 }
 

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 )
 
 // First returns the first result that has a verdict, with the failing ones that follow it in Hidden. A check passes it all that it
@@ -67,11 +66,4 @@ func NewOccurrences(byPart map[string]uint64) Occurrences {
 }
 
 // of returns the latest occurrence on a part, or "" if it is not known.
-func (o Occurrences) of(part string) string {
-	for line := range strings.SplitSeq(string(o), "\n") {
-		if occurrence, found := strings.CutPrefix(line, part+"\t"); found {
-			return occurrence
-		}
-	}
-	return ""
-}
+func (o Occurrences) of(part string) string { return valueOf(string(o), part) }

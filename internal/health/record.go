@@ -168,6 +168,10 @@ func (r *Record) open(c *Check, found Result, at time.Time) {
 	for _, part := range found.parts() {
 		f := r.entry(fettlev1alpha1.HostFault{Check: c.Name, Reason: found.Reason, Part: part, Start: toSeconds(at)})
 		before := *f
+		f.Codes = found.Codes.of(part)
+		if before.Remembered { // the check no longer finds the codes of an earlier boot
+			f.Codes = mergeCodes(before.Codes, f.Codes)
+		}
 		f.Verdict = found.Verdict
 		f.Condition = c.DefaultCondition
 		f.BootID = r.bootID

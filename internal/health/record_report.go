@@ -35,8 +35,8 @@ func (r *Record) Apply(c *Check, state CheckState) CheckState {
 		}
 		heldByFlapping := state.Reason == ReasonFlapping && state.Verdict == f.Verdict
 		switch {
-		case f.Remembered && f.Reason == state.Reason:
-			state.Subjects = NewSubjects(append(state.Subjects.List(), f.Part)...)
+		case f.Remembered && f.Reason == state.Reason && state.Verdict != OK: // a passing check has the reason of its silenced fault
+			state.Result = state.only(append(state.faults(c.Name), f.HostFault)...)
 		case f.Remembered && badness(f.Verdict) >= badness(state.Verdict):
 			state.Result = f.result()
 			state.Since = f.Start.Time
@@ -55,7 +55,7 @@ func (f *Fault) result() Result {
 		hint := "; remembered, because a reboot does not cure it; after the repair, run: " + ClearFaultsCommand + " " + f.Check
 		message = text.Truncate(message, MaxMessage-len(hint)) + hint
 	}
-	return Result{Verdict: f.Verdict, Reason: f.Reason, Message: message, Subjects: Subjects(f.Part), KernelLog: f.KernelLog}
+	return Result{Verdict: f.Verdict, Reason: f.Reason, Message: message, KernelLog: f.KernelLog}.only(f.HostFault)
 }
 
 // Cause returns the fault with which a check sets a closing condition to False. Of several, it prefers the reason that the

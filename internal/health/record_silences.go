@@ -27,26 +27,51 @@ func (r *Record) hasSilence(c *Check, f fettlev1alpha1.HostFault, at time.Time) 
 	return slices.ContainsFunc(r.silences, covers) || slices.ContainsFunc(c.Silences, covers)
 }
 
-// EndSilenced ends the open faults of a check that a silence covers, and reports whether there were any.
+// EndSilenced ends the open faults of a check that silences cover, and reports whether there were any. A fault that has other codes
+// too keeps those.
 func (r *Record) EndSilenced(c *Check, at time.Time) (ended bool) {
 	r.update(func(f *Fault) {
-		if f.countsFor(c.Name) && r.hasSilence(c, f.HostFault, at) {
-			r.end(f, fettlev1alpha1.FaultSilenced, at)
-			ended = true
+		if !f.countsFor(c.Name) {
+			return
 		}
+		silenced, counted := f.Split(func(one fettlev1alpha1.HostFault) bool { return r.hasSilence(c, one, at) })
+		ended = ended || silenced != nil
+		if counted == nil {
+			r.end(f, fettlev1alpha1.FaultSilenced, at)
+			return
+		}
+		f.Codes = counted.Codes
 	})
 	return ended
 }
 
-// isSilenced reports whether one part of a result is only information. A fault that outlives a reboot stays so after its silence,
+// isSilenced reports whether one fault of a result is only information. A fault that outlives a reboot stays so after its silence,
 // until it occurs again: its check finds the old occurrence for the rest of the boot.
-func (r *Record) isSilenced(c *Check, found Result, part string, at time.Time) bool {
-	fault := fettlev1alpha1.HostFault{Check: c.Name, Reason: found.Reason, Part: part, Silenced: true}
+func (r *Record) isSilenced(c *Check, found Result, fault fettlev1alpha1.HostFault, at time.Time) bool {
+	fault.Silenced = true
 	wasSilenced := func(f Fault) bool {
-		sameOccurrence := f.Occurrence != "" && f.BootID == r.bootID && f.Occurrence == found.Occurrences.of(part)
-		return sameOccurrence && f.is(fault)
+		sameOccurrence := f.Occurrence != "" && f.BootID == r.bootID && f.Occurrence == found.Occurrences.of(fault.Part)
+		return sameOccurrence && f.is(fault) && f.hasCodes(fault.Codes) && !r.hasOtherPart(&f)
 	}
 	return r.hasSilence(c, fault, at) || slices.ContainsFunc(r.faults, wasSilenced)
+}
+
+// hasCodes reports whether an entry has all of these codes. One of an earlier release has none, and stands for all.
+func (f *Fault) hasCodes(codes fettlev1alpha1.FaultCodes) bool {
+	return len(f.Codes) == 0 || len(mergeCodes(f.Codes, codes)) == len(f.Codes)
+}
+
+// presentSerial returns the serial number of the part that a fault names. Until the hardware has been read, that is the one that
+// its silenced entry has, so that a restart of the agent does not interrupt a silence.
+func (r *Record) presentSerial(fault fettlev1alpha1.HostFault) string {
+	if r.hardware != nil {
+		return r.serialOf(&Fault{HostFault: fault})
+	}
+	fault.Silenced = true
+	if i := slices.IndexFunc(r.faults, func(f Fault) bool { return f.IsOpen() && f.is(fault) }); i >= 0 {
+		return r.faults[i].Serial
+	}
+	return ""
 }
 
 // split returns a result without its silenced faults, and those. If nothing else fails, the result passes with a silenced reason.
@@ -57,17 +82,20 @@ func (r *Record) split(c *Check, found Result, at time.Time) (counted Result, si
 	var kept []Result
 	var names []string
 	for _, one := range found.All() {
-		var others []string
-		for _, part := range one.parts() {
-			if !one.isFault() || !r.isSilenced(c, one, part, at) {
-				others = append(others, part)
-				continue
+		var others []fettlev1alpha1.HostFault
+		for _, fault := range one.faults(c.Name) {
+			fault.Serial = r.presentSerial(fault)
+			hidden, left := fault.Split(func(f fettlev1alpha1.HostFault) bool { return one.isFault() && r.isSilenced(c, one, f, at) })
+			if left != nil {
+				others = append(others, *left)
 			}
-			silenced = append(silenced, one.About(part))
-			names = append(names, fettlev1alpha1.HostFault{Reason: one.Reason, Part: part}.Describe())
+			if hidden != nil {
+				silenced = append(silenced, one.only(*hidden))
+				names = append(names, hidden.Describe())
+			}
 		}
 		if len(others) > 0 {
-			kept = append(kept, one.About(others...))
+			kept = append(kept, one.only(others...))
 		}
 	}
 	note := "silenced: " + strings.Join(names, ", ")
@@ -99,8 +127,9 @@ func (r *Record) Filter(c *Check, run Result, at time.Time) Result {
 			continue
 		}
 		f.lastFound = cmp.Or(f.lastFound, at)
+		isStillSilenced := slices.ContainsFunc(silenced, func(found Result) bool { return found.shows(f) })
 		switch {
-		case counted.shows(f):
+		case counted.shows(f) && !isStillSilenced:
 			r.end(f, fettlev1alpha1.FaultSuperseded, at)
 			r.revision++
 		case at.Sub(f.lastFound) >= silencedLinger:
@@ -119,6 +148,8 @@ func (r *Record) openSilenced(c *Check, found Result, at time.Time) {
 	f := r.entry(fettlev1alpha1.HostFault{Check: c.Name, Reason: found.Reason, Part: string(found.Subjects), Start: toSeconds(at), Silenced: true})
 	f.lastFound = at
 	before := *f
+	f.Codes = found.Codes.of(f.Part)
+	f.Serial = cmp.Or(r.presentSerial(f.HostFault), f.Serial)
 	f.Class = fettlev1alpha1.ClassForInformation
 	f.BootID = r.bootID
 	if c.reason(found.Reason, found.Verdict).OutlivesReboot {

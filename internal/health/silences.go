@@ -37,9 +37,10 @@ func (e *Engine) applySilences(at time.Time) {
 		if !s.hasRun { // a restored result lacks those that it hid
 			s.runs = State{}
 		}
-		latch, _ := e.record.split(c, Result{Verdict: Fatal, Reason: s.latch.Reason, Subjects: s.latch.Subjects}, at)
+		latch, _ := e.record.split(c, Result{Verdict: Fatal, Reason: s.latch.Reason, Subjects: s.latch.Subjects, Codes: s.latch.Codes}, at)
 		s.latched = s.latched && latch.Verdict == Fatal
 		s.latch.Subjects = latch.Subjects
+		s.latch.Codes = latch.Codes
 		s.reported, _ = e.record.split(c, s.reported, at)
 		if !slices.ContainsFunc(e.record.faults, func(f Fault) bool { return f.countsFor(c.Name) && f.Class.StopsJobs() }) {
 			s.clearFlapping()

@@ -33,8 +33,9 @@ type SavedCheck struct {
 	Verdict Verdict `json:"verdict,omitempty"`
 	Reason  string  `json:"reason,omitempty"`
 	Message string  `json:"message,omitempty"`
-	// Subjects and KernelLog belong to the last reported result.
+	// Subjects, Codes and KernelLog belong to the last reported result.
 	Subjects  Subjects  `json:"subjects,omitempty"`
+	Codes     Codes     `json:"codes,omitempty"`
 	KernelLog KernelLog `json:"kernelLog,omitempty"`
 	// Since is when the check reached this verdict and reason. Worsened is when its verdict last got worse.
 	Since       time.Time     `json:"since,omitzero"`
@@ -75,6 +76,7 @@ type Latch struct {
 	Message   string    `json:"message"`
 	BootID    string    `json:"bootID"`
 	Subjects  Subjects  `json:"subjects,omitempty"`
+	Codes     Codes     `json:"codes,omitempty"`
 	KernelLog KernelLog `json:"kernelLog,omitempty"`
 }
 
@@ -109,6 +111,7 @@ func (s *checkTracker) fingerprint() fingerprint {
 	m := fingerprint{reported: s.reported, since: s.since, worsened: s.worsened, found: s.found, exempt: s.exempt, worst: s.worst, latched: s.latched, latch: s.latch, changes: len(s.changes)}
 	if badness(m.reported.Verdict) == 0 {
 		m.reported.Message, m.reported.Subjects = "", ""
+		m.reported.Codes = ""
 		m.reported.KernelLog = ""
 	}
 	if m.changes > 0 {
@@ -136,7 +139,7 @@ func (s *checkTracker) save(c Check, boot boot) (SavedCheck, bool) {
 	r := SavedCheck{
 		Check: c.Name, Condition: c.Condition, Definition: c.Definition,
 		Verdict: m.reported.Verdict, Reason: m.reported.Reason, Message: m.reported.Message, Subjects: m.reported.Subjects, KernelLog: m.reported.KernelLog,
-		Since: wallTime(m.since), SinceAge: boot.ageAt(m.since), Exempt: m.exempt && badness(m.found.Verdict) > 0,
+		Codes: m.reported.Codes, Since: wallTime(m.since), SinceAge: boot.ageAt(m.since), Exempt: m.exempt && badness(m.found.Verdict) > 0,
 	}
 	if badness(r.Verdict) > 0 {
 		r.Worsened, r.WorsenedAge = wallTime(m.worsened), boot.ageAt(m.worsened)
@@ -206,7 +209,7 @@ func (e restorer) restoreTracker(c *Check, r SavedCheck) checkTracker {
 	at, sameBoot := e.at, e.sameBoot
 	s := checkTracker{
 		lastCompleted: at, since: e.rebase(r.Since, r.SinceAge), worsened: e.rebase(r.Worsened, r.WorsenedAge), found: r.Found,
-		reported: c.Severity.cap(Result{Verdict: r.Verdict, Reason: r.Reason, Message: Normalise(r.Message), Subjects: r.Subjects, KernelLog: r.KernelLog}),
+		reported: c.Severity.cap(Result{Verdict: r.Verdict, Reason: r.Reason, Message: Normalise(r.Message), Subjects: r.Subjects, Codes: r.Codes, KernelLog: r.KernelLog}),
 	}
 	if !known(s.reported.Verdict) {
 		s.reported, s.since = Result{}, time.Time{}

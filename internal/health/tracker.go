@@ -109,7 +109,7 @@ func (s *checkTracker) updateLatch(c *Check, bootID string) {
 	case c.Clearing != ClearByReboot:
 		s.latched, s.latch = false, Latch{}
 	case now.Verdict == Fatal:
-		s.latched, s.latch = true, Latch{Reason: now.Reason, Message: now.Message, Subjects: now.Subjects, KernelLog: now.KernelLog, BootID: bootID}
+		s.latched, s.latch = true, Latch{Reason: now.Reason, Message: now.Message, Subjects: now.Subjects, Codes: now.Codes, KernelLog: now.KernelLog, BootID: bootID}
 	case s.latched && s.latch.BootID != bootID && now.Verdict != Fatal && now.Verdict != Unknown:
 		s.latched, s.latch = false, Latch{}
 	}
@@ -119,7 +119,7 @@ func (s *checkTracker) updateLatch(c *Check, bootID string) {
 // runs are undecided.
 func (s *checkTracker) currentResult(c *Check, bootID string) (Result, bool) {
 	if s.latched {
-		r := Result{Verdict: Fatal, Reason: s.latch.Reason, Message: s.latch.Message, Subjects: s.latch.Subjects, KernelLog: s.latch.KernelLog}
+		r := Result{Verdict: Fatal, Reason: s.latch.Reason, Message: s.latch.Message, Subjects: s.latch.Subjects, Codes: s.latch.Codes, KernelLog: s.latch.KernelLog}
 		if s.latch.BootID == bootID && s.runs.Decided() && s.runs.Settled().Verdict != Fatal {
 			r.Message = Normalise("persists until reboot: " + r.Message)
 		}
@@ -141,7 +141,7 @@ func (s *checkTracker) setReported(c *Check, r Result, at time.Time) {
 	if r.Verdict != s.reported.Verdict || r.Reason != s.reported.Reason {
 		s.since = at
 	}
-	s.reported = Result{Verdict: r.Verdict, Reason: r.Reason, Message: r.Message, Subjects: r.Subjects, KernelLog: r.KernelLog}
+	s.reported = Result{Verdict: r.Verdict, Reason: r.Reason, Message: r.Message, Subjects: r.Subjects, Codes: r.Codes, KernelLog: r.KernelLog}
 }
 
 // withinMinHold reports whether the reported verdict must not improve yet.

@@ -32,6 +32,8 @@ type Result struct {
 	Message string
 	// Subjects are the faulty things, if the check can name them.
 	Subjects Subjects
+	// Codes are set if the reason stands for several errors.
+	Codes Codes
 	// KernelLog has lines about the fault. A message that repeats must not change it.
 	KernelLog KernelLog
 	// Occurrences is required for a reason that outlives a reboot.

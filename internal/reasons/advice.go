@@ -46,14 +46,8 @@ type Command struct {
 // Run returns a command of the program.
 func (p Program) Run(when, args string) Command { return Command{when, p, args} }
 
-// SilenceAll returns the command that overrules a false alarm on all nodes. A node can have written the reason, so the command has a
-// placeholder unless it is valid.
-func SilenceAll(reason string) Command {
-	if !IsValidName(reason) {
-		reason = "REASON"
-	}
-	return Plugin.Run("if a check is wrong", "silence --all "+reason+" --for 7d --comment 'false alarm'")
-}
+// FindSilence leads to the commands that overrule a false alarm on many nodes. Only the plugin reads the parts and kinds of all hosts.
+var FindSilence = Plugin.Run("to see how to silence a false alarm", "status")
 
 // For returns the command for one check.
 func (c Command) For(check string) Command {

@@ -46,6 +46,12 @@ const (
 // ReleasedFaultsAnnotation on a Host has values of HostFault.releaseID, separated by commas. The agent ends these faults.
 const ReleasedFaultsAnnotation = "fettle.dev/released-faults"
 
+// FaultCodes are the error codes that one reason has on one part.
+// +listType=atomic
+// +kubebuilder:validation:MaxItems=128
+// +kubebuilder:validation:items:MaxLength=63
+type FaultCodes []string
+
 // HostFault is the record of one reason of one check on one part. Its times are by the host's clock.
 type HostFault struct {
 	// check is the name of the check.
@@ -62,6 +68,9 @@ type HostFault struct {
 	// +kubebuilder:validation:MaxLength=64
 	// +optional
 	Serial string `json:"serial,omitempty"`
+	// codes are the error codes of the latest occurrence, such as Xid119. Agents before 0.6.0 omit them.
+	// +optional
+	Codes FaultCodes `json:"codes,omitempty"`
 	// class is Broken, NeedsService, NotHardware or ForInformation. All but the last mean that the node should take no new job.
 	Class FaultClass `json:"class"`
 	// start is when the latest occurrence started.
@@ -150,18 +159,47 @@ func (f HostFault) IsOpen() bool { return f.End == nil }
 func (f HostFault) Equal(o HostFault) bool {
 	return f.Check == o.Check && f.Reason == o.Reason && f.Part == o.Part && f.Serial == o.Serial && f.Class == o.Class &&
 		f.Start.Equal(&o.Start) && f.End.Equal(o.End) && f.EndedBy == o.EndedBy && f.Repeats == o.Repeats && f.FirstStart.Equal(o.FirstStart) &&
-		f.Remembered == o.Remembered && f.ReleaseID == o.ReleaseID && f.Silenced == o.Silenced && slices.Equal(f.Pods, o.Pods)
+		f.Remembered == o.Remembered && f.ReleaseID == o.ReleaseID && f.Silenced == o.Silenced && slices.Equal(f.Pods, o.Pods) &&
+		slices.Equal(f.Codes, o.Codes)
+}
+
+// Split divides a fault by its codes into what isSilenced selects and what still counts. Either can be nil. isSilenced gets the
+// fault with at most one code.
+func (f HostFault) Split(isSilenced func(HostFault) bool) (silenced, counted *HostFault) {
+	add := func(codes FaultCodes) {
+		one := f
+		one.Codes = codes
+		side := &counted
+		if isSilenced(one) {
+			side = &silenced
+		}
+		if *side != nil {
+			one.Codes = slices.Concat((*side).Codes, codes)
+		}
+		*side = &one
+	}
+	if len(f.Codes) == 0 {
+		add(nil)
+	}
+	for _, code := range f.Codes {
+		add(FaultCodes{code})
+	}
+	return silenced, counted
 }
 
 // AwaitsReboot reports whether a remembered fault cannot be released, because its check still finds it.
 func (f HostFault) AwaitsReboot() bool { return f.Remembered && f.ReleaseID == "" }
 
-// Describe returns the reason and the part, such as "XidFatal on 0000:1b:00.0".
+// Describe returns the reason, the codes and the part, such as "XidFatal (Xid54) on 0000:1b:00.0".
 func (f HostFault) Describe() string {
-	if f.Part == "" {
-		return f.Reason
+	description := f.Reason
+	if len(f.Codes) > 0 {
+		description += " (" + strings.Join(f.Codes, ", ") + ")"
 	}
-	return f.Reason + " on " + f.Part
+	if f.Part != "" {
+		description += " on " + f.Part
+	}
+	return description
 }
 
 // Releases reports whether the Host's ReleasedFaultsAnnotation lists a fault.

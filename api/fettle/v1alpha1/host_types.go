@@ -201,6 +201,10 @@ type HostCheck struct {
 	// +kubebuilder:validation:items:MaxLength=256
 	// +optional
 	Subjects []string `json:"subjects,omitempty"`
+	// codes has the error codes of each subject, such as Xid119. The empty key has those without a subject. Agents before 0.6.0 omit it.
+	// +kubebuilder:validation:MaxProperties=17
+	// +optional
+	Codes map[string]FaultCodes `json:"codes,omitempty"`
 	// kernelLog has lines of the kernel log about the fault, oldest first. Each starts with its time.
 	// +listType=atomic
 	// +kubebuilder:validation:MaxItems=8

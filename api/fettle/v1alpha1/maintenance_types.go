@@ -549,6 +549,10 @@ type Trigger struct {
 	// +kubebuilder:validation:MaxItems=16
 	// +optional
 	Subjects []string `json:"subjects,omitempty"`
+	// codes has the error codes that the check reports for each subject.
+	// +kubebuilder:validation:MaxProperties=17
+	// +optional
+	Codes map[string]FaultCodes `json:"codes,omitempty"`
 	// since is when the fault began.
 	// +optional
 	Since metav1.Time `json:"since,omitzero"`

@@ -1,7 +1,12 @@
 package v1alpha1
 
 import (
+	"cmp"
+	"fmt"
+	"regexp"
+	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -50,13 +55,15 @@ type SilenceSpec struct {
 	Comment string `json:"comment"`
 }
 
-// SilencedFault selects faults of a host, for a limited time.
+// SilencedFault selects faults of a host, for a limited time. Codes and serial numbers have no fields of their own, because an earlier
+// release would drop those, and then silence more.
 type SilencedFault struct {
-	// reason is the reason of the fault, such as FanFailed.
+	// reason is the reason of the fault, such as FanFailed, or one of its codes, such as Xid119. A reason covers all of its codes.
 	// +kubebuilder:validation:MaxLength=63
 	// +kubebuilder:validation:Pattern=`^[A-Z][A-Za-z0-9]*$`
 	Reason string `json:"reason"`
-	// part limits the silence to one part, such as FAN3, mlx5_2/1 or 0000:1b:00.0. Its case does not matter.
+	// part limits the silence to one part, such as FAN3, mlx5_2/1 or 0000:1b:00.0. Its case does not matter. A PCI address can be as
+	// lspci, nvidia-smi or the kernel prints it. With the serial number of a GPU, an RDMA card or a disk, the silence follows that part.
 	// +kubebuilder:validation:MinLength=1
 	// +kubebuilder:validation:MaxLength=256
 	// +optional
@@ -72,11 +79,31 @@ type SilencedFault struct {
 // IsActive reports whether the silence has not expired.
 func (s SilencedFault) IsActive(now time.Time) bool { return now.Before(s.Expires.Time) }
 
-// Matches reports whether the silence selects a fault. It ignores the time.
+// Matches reports whether the silence selects a fault, or one of its codes. It ignores the time.
 func (s SilencedFault) Matches(f HostFault) bool {
 	ofCheck := s.Check == "" || s.Check == f.Check
-	ofPart := s.Part == "" || strings.EqualFold(strings.TrimSpace(s.Part), f.Part)
-	return s.Reason == f.Reason && ofCheck && ofPart
+	ofReason := s.Reason == f.Reason || slices.Contains(f.Codes, s.Reason)
+	return ofCheck && ofReason && s.selectsPart(f)
+}
+
+func (s SilencedFault) selectsPart(f HostFault) bool {
+	part := strings.TrimSpace(s.Part)
+	isSerial := f.Serial != "" && strings.EqualFold(part, f.Serial)
+	return s.Part == "" || isSerial || strings.EqualFold(part, f.Part) || strings.EqualFold(inSysfsForm(part), f.Part)
+}
+
+// printedAddress matches 1b:00.0, 00000000:1B:00.0 and (PCI:0000:1b:00), and the same with a colon after them.
+var printedAddress = sync.OnceValue(func() *regexp.Regexp {
+	return regexp.MustCompile(`(?i)^\(?(?:PCI:)?(?:([0-9a-f]{4,8}):)?([0-9a-f]{2}:[0-9a-f]{2})(\.[0-7])?\)?:?$`)
+})
+
+// inSysfsForm returns a PCI address as checks name it. It returns other text unchanged.
+func inSysfsForm(text string) string {
+	m := printedAddress().FindStringSubmatch(text)
+	if m == nil {
+		return text
+	}
+	return fmt.Sprintf("%04s:%s%s", strings.TrimLeft(m[1], "0"), m[2], cmp.Or(m[3], ".0"))
 }
 
 // Equal reports whether two entries are the same, in any time zone.

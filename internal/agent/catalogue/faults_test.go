@@ -83,11 +83,19 @@ func (h *host) run(d time.Duration) {
 	}
 }
 
-// find makes the first check with a reason report it. After a "+" comes a reason that it hides.
+// find makes the first check with a reason report it. After a "+" comes a reason that it hides, and after
+// each "#" a code of a subject.
 func (h *host) find(reason string, subjects ...string) {
 	reason, hidden, hides := strings.Cut(reason, "+")
 	c := h.checks[slices.IndexFunc(h.checks, func(c health.Check) bool { return c.Reasons.Has(reason) })]
+	codes := map[string]fettlev1alpha1.FaultCodes{}
+	for i, subject := range subjects {
+		fields := strings.Split(subject, "#")
+		subjects[i] = fields[0]
+		codes[fields[0]] = fields[1:]
+	}
 	r := probes.ResultFor(c.Reasons, reason, "found").About(subjects...)
+	r.Codes = health.NewCodes(codes)
 	latest := map[string]uint64{"": uint64(h.now.Unix())}
 	for _, part := range subjects {
 		latest[part] = latest[""]
@@ -173,7 +181,7 @@ func (h *host) record() string {
 	var entries []string
 	for _, f := range h.engine.Report().Faults {
 		repeats := strings.TrimSuffix(fmt.Sprintf("+%d", f.Repeats), "+0")
-		entries = append(entries, text.Join(" ", f.Reason, f.Part, f.Serial, string(f.Class), string(f.EndedBy), repeats))
+		entries = append(entries, text.Join(" ", f.Reason, strings.Join(f.Codes, " "), f.Part, f.Serial, string(f.Class), string(f.EndedBy), repeats))
 	}
 	return strings.Join(entries, ", ")
 }

@@ -31,21 +31,31 @@ func TestLifeOfASilencedFault(t *testing.T) {
 		closed bool
 		record string
 	}{
-		"all parts":                      {"FanFailed@f -FanFailed", open, "FanFailed f ForInformation, FanFailed f NeedsService Silenced"},
-		"before the fault, in any case":  {"-FanFailed@F FanFailed@f", open, "FanFailed f ForInformation"},
-		"another part counts":            {"-FanFailed@f FanFailed@f@g", closed, "FanFailed g NeedsService, FanFailed f ForInformation"},
-		"a fault without a part counts":  {"-FanFailed@f FanFailed", closed, "FanFailed NeedsService"},
-		"a hidden reason counts":         {"-FanFailed FanFailed+PowerSupplyFailed", closed, "PowerSupplyFailed NeedsService, FanFailed ForInformation"},
-		"a hidden reason is silenced":    {"KernelOops+HardwareError -HardwareError reboot wait wait", open, "HardwareError NeedsService Silenced, KernelOops NotHardware Rebooted, HardwareError ForInformation Recovered"},
-		"it survives a reboot":           {"-FanFailed reboot FanFailed restart", open, "FanFailed ForInformation"},
-		"it expires":                     {"-FanFailed FanFailed expire", closed, "FanFailed NeedsService, FanFailed ForInformation Superseded"},
-		"it is ended":                    {"FanFailed -FanFailed unsilence", closed, "FanFailed NeedsService +1, FanFailed ForInformation Superseded"},
-		"a flicker is one entry":         {"-FanFailed FanFailed pass FanFailed pass FanFailed", open, "FanFailed ForInformation"},
-		"a remembered fault ends":        {"XidFatal@a reboot -XidFatal expire reboot", open, "XidFatal a A Broken Silenced"},
-		"another remembered part stays":  {"XidFatal@a@b reboot -XidFatal@a", closed, "XidFatal b B Broken, XidFatal a A Broken Silenced"},
-		"the old log line stays ended":   {"XidFatal@a -XidFatal restart expire restart", open, "XidFatal a ForInformation, XidFatal a A Broken Silenced"},
-		"so does one during the silence": {"-XidFatal XidFatal@a XidFatal@a expire", open, "XidFatal a ForInformation"},
-		"a new occurrence reopens it":    {"XidFatal@a -XidFatal expire XidFatal@a", closed, "XidFatal a A Broken +1, XidFatal a ForInformation Superseded"},
+		"all parts":                       {"FanFailed@f -FanFailed", open, "FanFailed f ForInformation, FanFailed f NeedsService Silenced"},
+		"before the fault, in any case":   {"-FanFailed@F FanFailed@f", open, "FanFailed f ForInformation"},
+		"another part counts":             {"-FanFailed@f FanFailed@f@g", closed, "FanFailed g NeedsService, FanFailed f ForInformation"},
+		"a fault without a part counts":   {"-FanFailed@f FanFailed", closed, "FanFailed NeedsService"},
+		"a hidden reason counts":          {"-FanFailed FanFailed+PowerSupplyFailed", closed, "PowerSupplyFailed NeedsService, FanFailed ForInformation"},
+		"a hidden reason is silenced":     {"KernelOops+HardwareError -HardwareError reboot wait wait", open, "HardwareError NeedsService Silenced, KernelOops NotHardware Rebooted, HardwareError ForInformation Recovered"},
+		"it survives a reboot":            {"-FanFailed reboot FanFailed restart", open, "FanFailed ForInformation"},
+		"it expires":                      {"-FanFailed FanFailed expire", closed, "FanFailed NeedsService, FanFailed ForInformation Superseded"},
+		"it is ended":                     {"FanFailed -FanFailed unsilence", closed, "FanFailed NeedsService +1, FanFailed ForInformation Superseded"},
+		"a flicker is one entry":          {"-FanFailed FanFailed pass FanFailed pass FanFailed", open, "FanFailed ForInformation"},
+		"a remembered fault ends":         {"XidFatal@a reboot -XidFatal expire reboot", open, "XidFatal a A Broken Silenced"},
+		"another remembered part stays":   {"XidFatal@a@b reboot -XidFatal@a", closed, "XidFatal b B Broken, XidFatal a A Broken Silenced"},
+		"it stays besides a silenced one": {"XidFatal@b reboot -XidFatal@a XidFatal@a", closed, "XidFatal b B Broken, XidFatal a A ForInformation"},
+		"the old log line stays ended":    {"XidFatal@a -XidFatal restart expire restart", open, "XidFatal a A ForInformation, XidFatal a A Broken Silenced"},
+		"so does one during the silence":  {"-XidFatal XidFatal@a XidFatal@a expire", open, "XidFatal a A ForInformation"},
+		"a new occurrence reopens it":     {"XidFatal@a -XidFatal expire XidFatal@a", closed, "XidFatal a A Broken +1, XidFatal a A ForInformation Superseded"},
+
+		"a code":                            {"XidResetRequired@a#Xid119 -Xid119", open, "XidResetRequired Xid119 a A ForInformation, XidResetRequired Xid119 a A Broken Silenced"},
+		"another code of the GPU counts":    {"-Xid119 XidResetRequired@a#Xid119#Xid48", closed, "XidResetRequired Xid48 a A Broken, XidResetRequired Xid119 a A ForInformation"},
+		"it counts if it was there before":  {"XidResetRequired@a#Xid119#Xid48 -Xid119", closed, "XidResetRequired Xid48 a A Broken, XidResetRequired Xid119 a A ForInformation"},
+		"two silences cover two codes":      {"-Xid119 -Xid48 XidResetRequired@a#Xid119#Xid48", open, "XidResetRequired Xid119 Xid48 a A ForInformation"},
+		"a code on another GPU counts":      {"-Xid119@a XidResetRequired@b#Xid119", closed, "XidResetRequired Xid119 b B Broken"},
+		"a fault without codes counts":      {"-Xid119 XidResetRequired@a", closed, "XidResetRequired a A Broken"},
+		"a new code outlives an old one":    {"-Xid54 XidFatal@a#Xid54 XidFatal@a#Xid54#Xid99", closed, "XidFatal Xid99 a A Broken, XidFatal Xid54 a A ForInformation"},
+		"a code of an earlier boot remains": {"XidFatal@a#Xid99 reboot XidFatal@a#Xid54 -Xid54", closed, "XidFatal Xid99 a A Broken, XidFatal Xid54 a A ForInformation"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			h := newHost(t, "")
@@ -58,6 +68,45 @@ func TestLifeOfASilencedFault(t *testing.T) {
 				t.Error("the state changes while the host does not")
 			}
 		})
+	}
+}
+
+func TestSilenceOfASerialNumberStaysWithItsPart(t *testing.T) {
+	for script, closed := range map[string]bool{
+		"RowRemapFailed@a -RowRemapFailed@SN1":                               false,
+		"-RowRemapFailed@sn1 RowRemapFailed@a restart":                       false,
+		"-RowRemapFailed@SN1 RowRemapFailed@b":                               true,
+		"-RowRemapFailed@SN1 RowRemapFailed@a reboot new-a RowRemapFailed@a": true,
+		"-RowRemapFailed@SN1 RowRemapFailed@a reboot swap RowRemapFailed@b":  false,
+		"-XidFatal@SN1 reboot XidFatal@a new-a":                              true, // the new serial number is read after the fault
+	} {
+		h := newHost(t, "")
+		h.hardware.GPUs[0].Devices[0].Serial = "SN1"
+		if h.play("pass " + script); h.isClosed() != closed {
+			t.Errorf("%s: closed is not %t: %s", script, closed, h.record())
+		}
+	}
+}
+
+func TestSilenceOfASerialNumberHoldsUntilTheHardwareIsRead(t *testing.T) {
+	h := newHost(t, "")
+	h.hardware.GPUs[0].Devices[0].Serial = "SN1"
+	h.play("-RowRemapFailed@SN1 RowRemapFailed@a")
+	h.hardware = nil
+	h.restart()
+	if h.run(time.Minute); h.isClosed() {
+		t.Errorf("the restart has closed the node: %s", h.record())
+	}
+}
+
+func TestSilenceOfACodeEndsALatch(t *testing.T) {
+	h := newHost(t, "{name: gpu-xid, clearing: reboot}")
+	h.play("XidResetRequired@a#Xid119#Xid120 pass restart")
+	if h.silence("Xid119"); !h.isClosed() {
+		t.Fatal("the silence of one code has opened the node")
+	}
+	if h.play("-Xid120"); h.isClosed() {
+		t.Errorf("the node is closed: %s", h.record())
 	}
 }
 
@@ -126,6 +175,8 @@ func TestInvalidSilenceInTheConfiguration(t *testing.T) {
 		"expires: 2036-12-23":                                    "silences[0].reason: is required",
 		"reason: FanFailed, expires: 7d":                         "2036-12-23T00:00:00Z",
 		"reason: FanFaild, expires: 2036-12-23":                  `f.yaml:1: silences[0].reason: no check reports the fault "FanFaild"`,
+		"reason: xid 119, expires: 2036-12-23":                   "a code such as Xid119",
+		"reason: Xid119, check: bmc, expires: 2036-12-23":        `no check named "bmc"`,
 		"reason: FanFailed, check: kubelet, expires: 2036-12-23": `no check named "kubelet"`,
 	} {
 		if _, err := config.Parse("f.yaml", []byte("silences: [{"+entry+"}]"), catalogue.Kinds()); err == nil || !strings.Contains(err.Error(), want) {

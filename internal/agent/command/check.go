@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"os"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -122,16 +123,23 @@ func (f checkFiles) check(cmd *cobra.Command, names []string) (checkReport, erro
 // partsTimeout limits how long a verdict waits for slots and serial numbers.
 const partsTimeout = 5 * time.Second
 
-// checkHost runs the checks on this host. It reads the parts only if the output can show them.
+// checkHost runs the checks on this host. It reads the parts only if the output can show them, or a silence can name them.
 func checkHost(cmd *cobra.Command, c config.Config, log *slog.Logger) (checkReport, error) {
 	env, end, err := openCheckEnv(c, log)
 	if err != nil {
 		return checkReport{}, err
 	}
 	defer end()
-	report := runOnce(cmd.Context(), c.Checks, env, log, agent.Remembered(c.StateDir, env.Host))
+	readParts := sync.OnceValue(func() *fettlev1alpha1.HostHardware {
+		return hardware.ReadWithin(partsTimeout, env.Host, env.NVIDIA, env.NVIDIA.LastSample())
+	})
+	known := hostKnowledge{remembered: agent.Remembered(c.StateDir, env.Host)}
+	if len(c.Silences)+len(known.remembered.Silences) > 0 {
+		known.readParts = readParts
+	}
+	report := runOnce(cmd.Context(), c.Checks, env, log, known)
 	if len(report.faults()) > 0 && terminal.Width(cmd.OutOrStdout()) > 0 {
-		report.hardware = hardware.ReadWithin(partsTimeout, env.Host, env.NVIDIA, env.NVIDIA.LastSample())
+		report.hardware = readParts()
 	}
 	return report, nil
 }
@@ -204,7 +212,7 @@ func runChecksOnce(ctx context.Context, c config.Config, log *slog.Logger) (chec
 		return checkReport{}, nil, err
 	}
 	defer end()
-	return runOnce(ctx, c.Checks, env, log, health.Snapshot{}), env.Inventory, nil
+	return runOnce(ctx, c.Checks, env, log, hostKnowledge{}), env.Inventory, nil
 }
 
 // openCheckEnv returns the environment for checks of this host. end releases it.
@@ -224,15 +232,26 @@ func openCheckEnv(c config.Config, log *slog.Logger) (env probes.Env, end func()
 	}, nil
 }
 
+// hostKnowledge is what a single run knows of a host besides the results of its checks. It may be zero.
+type hostKnowledge struct {
+	remembered health.Snapshot
+	// readParts is called after the checks have run.
+	readParts func() *fettlev1alpha1.HostHardware
+}
+
 // runOnce runs every check once, and takes that single result as its verdict, unless a remembered fault is worse.
-func runOnce(ctx context.Context, configured []config.Check, env probes.Env, log *slog.Logger, remembered health.Snapshot) checkReport {
+func runOnce(ctx context.Context, configured []config.Check, env probes.Env, log *slog.Logger, known hostKnowledge) checkReport {
 	scheduled, checks := catalogue.Build(configured, env)
 	for i := range checks {
 		checks[i].Thresholds = health.Thresholds{Failure: 1, Success: 1}
 	}
 	engine, at := health.NewEngine(checks), time.Now()
-	engine.Restore(remembered, health.Boot{ID: remembered.BootID}, at)
-	for _, o := range scheduler.RunOnce(ctx, scheduled, log) {
+	engine.Restore(known.remembered, health.Boot{ID: known.remembered.BootID}, at)
+	observed := scheduler.RunOnce(ctx, scheduled, log)
+	if known.readParts != nil {
+		engine.SetHardware(known.readParts(), at)
+	}
+	for _, o := range observed {
 		engine.Observe(o.Name, o.Result, at)
 	}
 	report := newCheckReport(env.NodeName, at, checks, engine.Report())

@@ -12,7 +12,6 @@ import (
 
 	"github.com/fettle-dev/fettle/internal/agent/config"
 	"github.com/fettle-dev/fettle/internal/agent/recording"
-	"github.com/fettle-dev/fettle/internal/health"
 	"github.com/fettle-dev/fettle/internal/host/hostfs"
 	"github.com/fettle-dev/fettle/internal/host/kmsg"
 	"github.com/fettle-dev/fettle/internal/probes"
@@ -127,7 +126,7 @@ func runInto(ctx context.Context, report *checkReport, names []string, log *slog
 		if len(names) > 0 {
 			checks = slices.DeleteFunc(checks, func(c config.Check) bool { return !slices.Contains(names, c.Settings.Name) })
 		}
-		*report = runOnce(ctx, checks, env, log, health.Snapshot{})
+		*report = runOnce(ctx, checks, env, log, hostKnowledge{})
 		verdicts := map[string]recording.Verdict{}
 		for _, c := range report.Checks {
 			verdicts[c.Name] = recording.Verdict{Verdict: c.Verdict, Reason: c.Reason}

@@ -51,7 +51,7 @@ func runOnSavedLog(ctx context.Context, saved *kmsg.Saved, configured []config.C
 	}
 	env := probes.Env{KernelLog: kmsg.Replay(saved, log)}
 	defer env.KernelLog.Close()
-	report := runOnce(ctx, checks, env, log, health.Snapshot{})
+	report := runOnce(ctx, checks, env, log, hostKnowledge{})
 	report.KernelLog = &saved.Summary
 	if saved.Boots > 1 || len(saved.Hosts) > 1 {
 		for i, c := range report.Checks {

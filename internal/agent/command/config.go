@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -49,7 +50,7 @@ Exit status: 0 valid; 2 invalid or unreadable.`,
 			if err != nil {
 				return err
 			}
-			warn(cmd.ErrOrStderr(), c.Warnings()...)
+			warn(cmd.ErrOrStderr(), append(c.Warnings(), c.ExpiredSilences(time.Now())...)...)
 			_, err = fmt.Fprintf(cmd.OutOrStdout(), "%s is valid\n", args[0])
 			return err
 		},
@@ -68,7 +69,7 @@ func validateEffective(cmd *cobra.Command) error {
 	if err != nil {
 		return err
 	}
-	warn(cmd.ErrOrStderr(), c.Warnings()...)
+	warn(cmd.ErrOrStderr(), append(c.Warnings(), c.ExpiredSilences(time.Now())...)...)
 	path, _ := source.Path()
 	_, err = fmt.Fprintf(cmd.OutOrStdout(), "%s, environment and flags are valid\n", path)
 	return err

@@ -30,9 +30,13 @@ func newGPUServer(t *testing.T) gpuServer {
 }
 
 // check runs the hardware checks. Only a recording combines a host with a saved kernel log.
-func (s gpuServer) check() checkReport {
+func (s gpuServer) writeConfig() (path string) {
 	s.Write("/config", fmt.Sprintf("stateDir: %s\nchecks:\n- {name: gpu-nvml, program: %s, library: %s}\n%s", s.Dir, programs.Path(s.t, "nvmlprobe"), s.Path, s.checks))
-	report, _ := checkAsJSON(s.t, "--record="+s.Dir+"/out", "--config="+s.Dir+"/config", "--host-root="+s.Dir, "--kernel-log="+s.Dir+"/dmesg")
+	return s.Dir + "/config"
+}
+
+func (s gpuServer) check() checkReport {
+	report, _ := checkAsJSON(s.t, "--record="+s.Dir+"/out", "--config="+s.writeConfig(), "--host-root="+s.Dir, "--kernel-log="+s.Dir+"/dmesg")
 	return report
 }
 

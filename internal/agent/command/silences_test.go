@@ -1,12 +1,16 @@
 package command
 
 import (
+	"fmt"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
 
 	"github.com/fettle-dev/fettle/test/bmcsim"
 	"github.com/fettle-dev/fettle/test/fakenvml"
+	"github.com/fettle-dev/fettle/test/must"
 )
 
 func TestSilenceRevealsTheNextFaultOfItsCheck(t *testing.T) {
@@ -49,5 +53,65 @@ func TestSilenceRevealsTheNextFaultOfItsCheck(t *testing.T) {
 				t.Errorf("got %v", verdictsOf(report))
 			}
 		})
+	}
+}
+
+func TestSilenceHidesOnlyWhatItNames(t *testing.T) {
+	xid := func(second, code int) string {
+		return fmt.Sprintf("[ %d.0] NVRM: Xid (PCI:0000:1b:00): %d, pid=1, name=python, error\n", second, code)
+	}
+	sxid := func(second, code int) string {
+		return fmt.Sprintf("[ %d.0] nvidia-nvswitch0: SXid (PCI:0000:c1:00.0): %d, Fatal, Link 3 error\n", second, code)
+	}
+	type test struct {
+		silence, log string
+		status       int
+		want         string
+	}
+	tests := map[string]test{
+		"one code":                 {"reason: Xid119", xid(100, 119), 0, "silenced: XidResetRequired (Xid119) on 0000:1b:00.0"},
+		"its repeats":              {"reason: Xid119", xid(100, 119) + xid(900, 119), 0, "healthy"},
+		"another code counts":      {"reason: Xid119", xid(100, 119) + xid(900, 48), 1, "Xid 48"},
+		"a reason names its codes": {"reason: XidResetRequired", xid(100, 119) + xid(102, 48), 0, "(Xid119, Xid48)"},
+		"a code of a switch":       {"reason: SXid20034", sxid(100, 20034), 0, "(SXid20034)"},
+		"the next code of a rule":  {"reason: SXid20034", sxid(100, 20034) + sxid(900, 22013), 1, "fatal"},
+		"another function":         {"reason: Xid79, part: '1b:00.1'", xid(100, 79), 1, "fatal"},
+		"another domain":           {"reason: Xid79, part: '0001:1b:00.0'", xid(100, 79), 1, "fatal"},
+	}
+	for _, address := range []string{"1b:00.0", "00000000:1B:00.0", "PCI:0000:1b:00", "0000:1b:00", "(PCI:0000:1b:00):"} {
+		tests[address] = test{"reason: XidRebootRequired, part: '" + address + "'", xid(100, 79), 0, "silenced"}
+	}
+	for name, tc := range tests {
+		t.Run(name, func(t *testing.T) {
+			config := filepath.Join(t.TempDir(), "config.yaml")
+			log := filepath.Join(t.TempDir(), "dmesg")
+			must.NoError(t, os.WriteFile(config, []byte("silences: [{expires: 2999-01-01, "+tc.silence+"}]"), 0o600))
+			must.NoError(t, os.WriteFile(log, []byte(tc.log), 0o600))
+			if out, _, status := run(t, "check", "--config", config, "--kernel-log", log); status != tc.status || !strings.Contains(out, tc.want) {
+				t.Errorf("got status %d, want %d with %q:\n%s", status, tc.status, tc.want, out)
+			}
+		})
+	}
+}
+
+func TestCheckObeysTheSilenceOfASerialNumber(t *testing.T) {
+	for serial, want := range map[string]string{"SN-3": "ok", "SN-4": "degraded"} {
+		s := newGPUServer(t)
+		s.Add("3.ecc.volatile 2", "3.serial SN-3", "4.serial SN-4")
+		s.checks = "silences: [{reason: ECCErrors, part: " + serial + ", expires: 2999-01-01}]"
+		report, _ := checkAsJSON(t, "--config="+s.writeConfig(), "--host-root="+s.Dir, "gpu-nvml", "gpu-memory")
+		if !slices.ContainsFunc(report.Checks, func(c reportCheck) bool { return c.Name == "gpu-memory" && c.Verdict == want }) {
+			t.Errorf("with a silence for %s: got %v", serial, verdictsOf(report))
+		}
+	}
+}
+
+func TestValidateNotesAnExpiredSilence(t *testing.T) {
+	for expires, isNoted := range map[string]bool{"2001-01-01": true, "2999-01-01": false} {
+		config := filepath.Join(t.TempDir(), "config.yaml")
+		must.NoError(t, os.WriteFile(config, []byte("silences: [{reason: FanFailed, expires: "+expires+"}]"), 0o600))
+		if _, notes, status := run(t, "config", "validate", config); status != 0 || strings.Contains(notes, "expired") != isNoted {
+			t.Errorf("%s: got status %d and %q", expires, status, notes)
+		}
 	}
 }

@@ -10,12 +10,13 @@ import (
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/probes"
+	"github.com/fettle-dev/fettle/internal/reasons"
 )
 
 // Silence is the spec of a Silence without its nodes.
 type Silence struct {
-	Reason  string    `key:"reason" doc:"reason of the fault, e.g. FanFailed; required"`
-	Part    string    `key:"part" doc:"the only part to silence, e.g. FAN3; empty: all"`
+	Reason  string    `key:"reason" doc:"reason of the fault, e.g. FanFailed, or one of its codes, e.g. Xid119; required"`
+	Part    string    `key:"part" doc:"the only part to silence, e.g. FAN3, a PCI address or a serial number; empty: all"`
 	Check   string    `key:"check" doc:"the only check to silence; empty: all that report the reason"`
 	Expires Timestamp `key:"expires" doc:"when the fault counts again; required"`
 	Author  string    `key:"author" doc:"who to ask about the silence"`
@@ -56,7 +57,9 @@ func (s Silence) appliesTo(c Check) bool {
 		table = slices.Concat(table, provider.CustomReasons())
 	}
 	isNamed := s.Check == "" || s.Check == c.Settings.Name
-	return isNamed && table.Has(s.Reason) && table.Find(s.Reason).Urgency() > 0
+	isFault := table.Has(s.Reason) && table.Find(s.Reason).Urgency() > 0
+	isCode := c.Kind.Name == reasons.XidCheck && reasons.IsCode(s.Reason)
+	return isNamed && (isFault || isCode)
 }
 
 // Validate rejects a silence without a reason or an end.
@@ -78,7 +81,7 @@ func (c Config) validateSilences(report func(problem, allowed string, keys ...st
 		if s.Check != "" {
 			problem = fmt.Sprintf("no check named %q reports the fault %q", s.Check, s.Reason)
 		}
-		report(problem, "a fatal or degraded reason, as nodeagent status shows it", fmt.Sprintf("silences[%d].reason", i))
+		report(problem, "a fatal or degraded reason, as nodeagent status shows it, or a code such as Xid119", fmt.Sprintf("silences[%d].reason", i))
 	}
 }
 
@@ -92,4 +95,14 @@ func (c *Config) assignSilences() {
 			}
 		}
 	}
+}
+
+// ExpiredSilences returns a note for each silence that has no effect any more.
+func (c Config) ExpiredSilences(now time.Time) (notes []string) {
+	for i, s := range c.Silences {
+		if !now.Before(s.Expires.time()) {
+			notes = append(notes, fmt.Sprintf("silences[%d].expires: the silence of %s expired at %s; extend it or remove it", i, s.Reason, s.Expires))
+		}
+	}
+	return notes
 }

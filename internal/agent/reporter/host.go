@@ -99,6 +99,7 @@ func hostHealth(r health.Report, now time.Time) *fettlev1alpha1.HostHealth {
 	for _, s := range failing {
 		h.Checks = append(h.Checks, fettlev1alpha1.HostCheck{
 			Check: s.Name, Status: string(s.Verdict), Reason: s.Reason, Class: s.Class, Condition: s.Condition, Subjects: s.Subjects.List(),
+			Codes:   s.CodesByPart(),
 			Message: text.Truncate(health.Normalise(s.Message), maxHostMessages/len(failing)),
 			Since:   truncateToSeconds(orNow(s.Since, h.Since.Time)),
 		})

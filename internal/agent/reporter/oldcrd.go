@@ -1,6 +1,7 @@
 package reporter
 
 import (
+	"slices"
 	"strings"
 	"time"
 
@@ -21,6 +22,13 @@ var newerFields = []func(*fettlev1alpha1.HostStatus){
 		if s.Hardware != nil {
 			s.Hardware = new(*s.Hardware) // it is shared
 			s.Hardware.Disks = nil
+		}
+		s.Faults = slices.Clone(s.Faults) // it is shared
+		for i := range s.Faults {
+			s.Faults[i].Codes = nil
+		}
+		for i := range s.Health.Checks {
+			s.Health.Checks[i].Codes = nil
 		}
 	},
 	func(s *fettlev1alpha1.HostStatus) {

@@ -85,7 +85,7 @@ var ConditionReasons = []ConditionReason{
 	{ConditionEvictionUnacknowledged, metav1.ConditionTrue, ReasonEvictionWithheld,
 		"a NoExecute taint is set as NoSchedule, because `allowEviction` is not set", "set `allowEviction: true` to evict pods, or change the effect to NoSchedule", corev1.EventTypeWarning},
 	{ConditionAtBound, metav1.ConditionTrue, ReasonMaxTaintedReached,
-		"some nodes that do not meet the rule are not tainted, because the rule has reached `maxTainted` or `limitPerFault`; in a dry run, the event is Normal", "check for a common cause, such as a faulty reporter; silence a false alarm of the agent with `kubectl fettle silence --all REASON --for 7d --comment TEXT`; raise or remove the limit if the nodes really are unhealthy (Helm value `exampleRules.ruleOverrides`)", corev1.EventTypeWarning},
+		"some nodes that do not meet the rule are not tainted, because the rule has reached `maxTainted` or `limitPerFault`; in a dry run, the event is Normal", "check for a common cause, such as a faulty reporter; to see how to silence a false alarm of the agent, run `kubectl fettle status`; raise or remove the limit if the nodes really are unhealthy (Helm value `exampleRules.ruleOverrides`)", corev1.EventTypeWarning},
 	{ConditionObjectsUnusable, metav1.ConditionTrue, ReasonStatusHintUnusable,
 		"a required object cannot become ready, because a status hint is unknown or malformed, or the object's status is malformed", "correct what the message names: `statusHint` in the rule, the annotation on the object, or the controller that writes its status", corev1.EventTypeWarning},
 	{ConditionReporterRepelled, metav1.ConditionTrue, ReasonTaintNotTolerated,

@@ -1,13 +1,16 @@
 package scenarios
 
 import (
+	"cmp"
 	"slices"
 	"testing"
 	"time"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/decide/maintenance"
 	"github.com/fettle-dev/fettle/internal/decide/ticket"
 	plugin "github.com/fettle-dev/fettle/internal/plugin/fleet"
 	"github.com/fettle-dev/fettle/test/fleet"
@@ -149,6 +152,106 @@ func TestSilences(t *testing.T) {
 			if len(left.Items) != 2 || left.Items[0].Name != "from-git" || left.Items[1].Name == old.Name {
 				g.t.Errorf("these remain: %+v", left.Items)
 			}
+		},
+	} {
+		fleetSetup{gpuNodes: 4}.runAs(t, name, scenario)
+	}
+}
+
+func TestSilenceOfAPoolEndsTheStormForTheRealFault(t *testing.T) {
+	t.Parallel()
+	tier.Integration(t)
+	for _, fault := range []fettlev1alpha1.HostCheck{failedFan, withCodes(rebootXid, "Xid79")} {
+		fleetSetup{gpuNodes: 12}.runAs(t, fault.Reason, func(g *gpuFleet) {
+			const real = 11
+			pool := g.all()[:8]
+			for _, i := range pool {
+				g.label(g.Name(i), "pool", "a100")
+			}
+			g.startJobs(pool...)
+			g.fail(fault, pool...)
+			g.after(time.Minute)
+			g.fail(fault, real)
+			g.after(5 * time.Minute)
+			name := cmp.Or(append(fault.Codes[fault.Subjects[0]], fault.Reason)...)
+			want := plugin.Hints{}.Silence([]string{"-l", "pool=a100"}, name, fault.Subjects[0])
+			if got := g.silenceAdvice(); !slices.Equal(got, []string{want}) {
+				g.t.Errorf("got the advice %q, want %q", got, want)
+			}
+			s := g.silence(fettlev1alpha1.HostCheck{Reason: name, Subjects: fault.Subjects}, time.Hour, 0)
+			s.Spec.NodeName = ""
+			s.Spec.NodeSelector = &metav1.LabelSelector{MatchLabels: map[string]string{"pool": "a100"}}
+			must.NoError(g.t, g.Client.Update(g.t.Context(), s))
+			g.after(5 * time.Second)
+			if got := g.silenceAdvice(); len(got) > 0 {
+				g.t.Errorf("the advice remains: %q", got)
+			}
+			g.after(time.Minute)
+			for _, p := range g.status().Problems {
+				if p.Reason == fettlev1alpha1.RepairPolicyStorm || p.Reason == fettlev1alpha1.RepairPolicySharedCause {
+					g.t.Errorf("the status still has %+v", p)
+				}
+			}
+			g.within(30*time.Minute, g.closed().are(real), g.tickets().are(real))
+			for _, m := range g.objects().Maintenances {
+				if m.Spec.NodeName == g.Name(real) && maintenance.HasSharedCause(&m) {
+					g.t.Errorf("%s is still marked as part of an incident", m.Name)
+				}
+			}
+		})
+	}
+}
+
+func (g *gpuFleet) objects() *plugin.Objects {
+	o, err := g.loader.Load(g.t.Context(), plugin.StatusParts)
+	must.NoError(g.t, err)
+	return o
+}
+
+func (g *gpuFleet) status() plugin.Status { return g.objects().Status(plugin.Hints{}) }
+
+// silenceAdvice returns the distinct commands with which status offers to silence a fault.
+func (g *gpuFleet) silenceAdvice() (commands []string) {
+	for _, p := range g.status().Problems {
+		commands = append(commands, p.SilenceCommands...)
+	}
+	return slices.Compact(commands)
+}
+
+func withCodes(c fettlev1alpha1.HostCheck, codes ...string) fettlev1alpha1.HostCheck {
+	c.Codes = map[string]fettlev1alpha1.FaultCodes{c.Subjects[0]: codes}
+	return c
+}
+
+func TestNarrowSilences(t *testing.T) {
+	t.Parallel()
+	tier.Integration(t)
+	named := func(reason, part string) fettlev1alpha1.HostCheck {
+		return fettlev1alpha1.HostCheck{Reason: reason, Subjects: []string{part}}
+	}
+	for name, scenario := range map[string]func(*gpuFleet){
+		"a quarantine ends with the silence of its last code": func(g *gpuFleet) {
+			g.fail(withCodes(fatalXid, "Xid54", "Xid99"), 0)
+			g.within(time.Hour, g.tickets().are(0), g.cordons().are(0))
+			g.silence(named("Xid54", "11:00.0"), time.Hour, 0)
+			g.after(10*time.Minute, g.tickets().are(0), g.cordons().are(0), g.tainted().are(0))
+			g.silence(named("Xid99", "11:00.0"), time.Hour, 0)
+			g.after(10*time.Second, g.closed().none())
+		},
+		"a broken replacement counts": func(g *gpuFleet) {
+			g.fail(failedRemap, 0)
+			g.within(time.Hour, g.tickets().are(0), g.cordons().are(0))
+			var host fettlev1alpha1.Host
+			must.NoError(g.t, g.Client.Get(g.t.Context(), client.ObjectKey{Name: g.Name(0)}, &host))
+			g.silence(named(failedRemap.Reason, host.Status.Faults[0].Serial), 24*time.Hour, 0)
+			g.after(10*time.Second, g.closed().none())
+			must.NoError(g.t, g.ChangeHardware(g.t.Context(), 0, func(h *fettlev1alpha1.HostHardware) {
+				for _, gpu := range fettlev1alpha1.DevicesIn(h.GPUs) {
+					gpu.Serial += "-new"
+				}
+			}))
+			g.after(time.Minute, g.closed().are(0))
+			g.within(time.Hour, g.tickets().are(0), g.cordons().are(0))
 		},
 	} {
 		fleetSetup{gpuNodes: 4}.runAs(t, name, scenario)

@@ -55,7 +55,7 @@ func FaultsOf(c fettlev1alpha1.HostCheck) (faults []fettlev1alpha1.HostFault) {
 		c.Subjects = []string{""}
 	}
 	for _, part := range c.Subjects {
-		faults = append(faults, fettlev1alpha1.HostFault{Check: c.Check, Reason: c.Reason, Part: part, Class: builtin.ClassOf(c), Start: c.Since})
+		faults = append(faults, fettlev1alpha1.HostFault{Check: c.Check, Reason: c.Reason, Part: part, Codes: c.Codes[part], Class: builtin.ClassOf(c), Start: c.Since})
 	}
 	return faults
 }

@@ -148,6 +148,7 @@ func FaultOf(m *fettlev1alpha1.Maintenance) *fettlev1alpha1.Trigger {
 	fault.Reason = c.Reason
 	fault.Message = c.Message
 	fault.Subjects = c.Subjects
+	fault.Codes = c.Codes
 	fault.Since = c.Since
 	return &fault
 }

@@ -56,7 +56,7 @@ func (h Health) Matches(when []fettlev1alpha1.FaultMatch) (all []Fault) {
 				continue
 			}
 			if h.Reporting && matchesCheck(m, c) {
-				add(m, fettlev1alpha1.Trigger{Check: c.Check, Reason: c.Reason, Message: c.Message, Since: c.Since}, nil) // the agent has observed it
+				add(m, fettlev1alpha1.Trigger{Check: c.Check, Reason: c.Reason, Message: c.Message, Codes: c.Codes, Since: c.Since}, nil) // the agent has observed it
 				subjects = append(subjects, c.Subjects...)
 			}
 		}

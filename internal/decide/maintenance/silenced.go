@@ -22,7 +22,9 @@ func IsSilenced(m *fettlev1alpha1.Maintenance, active []fettlev1alpha1.SilencedF
 	case coversRemainingFault(m, active):
 		return true
 	}
-	return !slices.ContainsFunc(faults, func(c fettlev1alpha1.HostCheck) bool { return !silences.Cover(active, c) })
+	return !slices.ContainsFunc(faults, func(c fettlev1alpha1.HostCheck) bool {
+		return !silences.Cover(active, c, m.Status.Evidence.FaultyParts)
+	})
 }
 
 // coversRemainingFault reports whether silences cover the fault that has remained after a step of a repair.
@@ -32,16 +34,16 @@ func coversRemainingFault(m *fettlev1alpha1.Maintenance, active []fettlev1alpha1
 	if !hasTriedRepair || t == nil {
 		return false
 	}
-	return silences.Cover(active, checkOf(t))
+	return silences.Cover(active, checkOf(t), m.Status.Evidence.FaultyParts)
 }
 
 func checkOf(t *fettlev1alpha1.Trigger) fettlev1alpha1.HostCheck {
-	return fettlev1alpha1.HostCheck{Check: t.Check, Reason: t.Reason, Subjects: t.Subjects}
+	return fettlev1alpha1.HostCheck{Check: t.Check, Reason: t.Reason, Subjects: t.Subjects, Codes: t.Codes}
 }
 
 // wouldSilence reports whether the agent would drop a fault if it reported.
 func (h Health) wouldSilence(t *fettlev1alpha1.Trigger) bool {
-	return !silences.IgnoredBy(h.Host) && silences.Cover(h.silences(), checkOf(t))
+	return !silences.IgnoredBy(h.Host) && silences.Cover(h.silences(), checkOf(t), parts.Named(h.Hardware(), t.Subjects))
 }
 
 // silences returns the silences of the node.
@@ -65,7 +67,7 @@ func WithoutSilenced(m *fettlev1alpha1.Maintenance, h Health) *fettlev1alpha1.Ma
 	e.Faults = nil
 	var subjects []string
 	for _, saved := range m.Status.Evidence.Faults {
-		if c, covered := silences.Remove(h.silences(), saved); !covered {
+		if c, covered := silences.Remove(h.silences(), saved, e.FaultyParts); !covered {
 			e.Faults = append(e.Faults, c)
 			subjects = append(subjects, c.Subjects...)
 		}

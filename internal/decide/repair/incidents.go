@@ -101,6 +101,7 @@ func (e *evaluation) detectIncidents(fault harm.Fault) {
 		wasTakenOut := !o.hasEnded() && !e.counts(o)
 		return wasTakenOut || !e.isAfterResume(o.Since)
 	})
+	all, hadFalseAlarms := e.withoutFalseAlarms(fault, all)
 	began := make([]time.Time, len(all))
 	for i, o := range all {
 		began[i] = cmp.Or(e.knownIncident(o), o.fabricFault)
@@ -121,11 +122,46 @@ func (e *evaluation) detectIncidents(fault harm.Fault) {
 		}
 	}
 	for _, since := range slices.SortedFunc(maps.Keys(members), time.Time.Compare) {
+		if hadFalseAlarms[since] && len(spread.Incidents(fault.Reason, members[since], e.limits.SharedCause, (*occurrence).onset)) == 0 {
+			e.unmark(members[since])
+			continue
+		}
 		byRack := e.splitByRack(members[since])
 		for _, rack := range slices.Sorted(maps.Keys(byRack)) {
 			in := &incident{Onset: harm.Onset{Fault: fault, Since: since}, members: byRack[rack], rack: rack}
 			e.evaluateTrial(in)
 			e.incidents = append(e.incidents, in)
+		}
+	}
+}
+
+// withoutFalseAlarms removes the occurrences that a silence has ended, and returns the beginnings of their incidents.
+func (e *evaluation) withoutFalseAlarms(fault harm.Fault, all []*occurrence) (_ []*occurrence, incidents map[time.Time]bool) {
+	wasInIncident := func(o *occurrence) bool { return o.hasEnded() && maintenance.HasSharedCause(o.repair) }
+	if !slices.ContainsFunc(all, wasInIncident) {
+		return all, nil
+	}
+	silenced := sets.New[string]()
+	for _, n := range e.nodesWithSilenced(func(f harm.Fault) bool { return f == fault }) {
+		silenced.Insert(n.Node.Name)
+	}
+	incidents = map[time.Time]bool{}
+	var others []*occurrence
+	for _, o := range all {
+		if wasInIncident(o) && silenced.Has(o.name) {
+			incidents[IncidentOf(o.repair).Since.UTC()] = true
+		} else {
+			others = append(others, o)
+		}
+	}
+	return others, incidents
+}
+
+// unmark lets the open repairs of a former incident continue as those of single nodes.
+func (e *evaluation) unmark(members []*occurrence) {
+	for _, o := range members {
+		if m := o.repair; m != nil && isOpen(m) && maintenance.HasSharedCause(m) {
+			e.Annotations = append(e.Annotations, Annotation{m, fettlev1alpha1.SharedCauseAnnotation, ""})
 		}
 	}
 }

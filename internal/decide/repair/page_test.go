@@ -38,7 +38,7 @@ var policyConditions = [][5]string{
 	{fettlev1alpha1.RepairPolicyRuleHalted, "True", TooManyQuarantined, "only a controller of 0.4.0 sets it", "upgrade the controller"},
 	{fettlev1alpha1.RepairPolicyRuleHalted, "True", TooManyOutOfService, "only a controller of 0.4.0 sets it", "upgrade the controller"},
 	{fettlev1alpha1.RepairPolicySharedCause, "True", SimultaneousFaults, "an incident: a fault began on three or more nodes within ten minutes, and no repair has cured it", "find the common cause; the nodes return by themselves"},
-	{fettlev1alpha1.RepairPolicyStorm, "True", TooManyMatches, "a fault is a storm, or a rule has exceeded `limits.storm` and is paused", "find the common cause; if a check is wrong, run the `kubectl fettle silence` command in the message"},
+	{fettlev1alpha1.RepairPolicyStorm, "True", TooManyMatches, "a fault is a storm, or a rule has exceeded `limits.storm` and is paused", "find the common cause; to see how to silence a false alarm, run `kubectl fettle status`"},
 	{fettlev1alpha1.RepairPolicySpecWarning, "True", UnknownName, "a check, reason or condition is probably misspelled, and no node reports it", "use the name in the message; for a reason of your own check, also set `check`"},
 	{fettlev1alpha1.RepairPolicySpecWarning, "True", NeverMatches, "an entry of `when` cannot match, for example because its check never reports its reason", "correct the entry as the message describes"},
 	{fettlev1alpha1.RepairPolicySpecWarning, "True", MatchesHealthy, "an entry of `when` has the healthy status of a condition, and is ignored", "set `status` to the faulty one"},

@@ -4,11 +4,12 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"time"
 
+	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/decide/harm"
 	"github.com/fettle-dev/fettle/internal/decide/maintenance"
 	"github.com/fettle-dev/fettle/internal/decide/planner"
 	"github.com/fettle-dev/fettle/internal/decide/spread"
@@ -54,19 +55,24 @@ func (e *evaluation) pauseRules() {
 		case int(status.Matching) >= e.limits.Storm:
 			status.Storm = true
 		default:
-			e.coolDownRule(status)
+			e.coolDownRule(status, e.rule(i))
 		}
 	}
 }
 
-// coolDownRule keeps a rule paused that was paused before, until its cooldown ends.
-func (e *evaluation) coolDownRule(status *fettlev1alpha1.RepairRuleStatus) {
+// coolDownRule keeps a rule paused that was paused before, until its cooldown ends. As for a storm, silences shorten that.
+func (e *evaluation) coolDownRule(status *fettlev1alpha1.RepairRuleStatus, rule *fettlev1alpha1.RepairRule) {
 	before := e.policy.Status.Rules
 	at := slices.IndexFunc(before, func(r fettlev1alpha1.RepairRuleStatus) bool { return r.Name == status.Name })
 	if at < 0 || !before[at].Storm {
 		return
 	}
-	ends := e.Now.Add(e.limits.Cooldown).Truncate(time.Second)
+	matches := func(f harm.Fault) bool {
+		found := maintenance.Health{Reporting: true, Checks: []fettlev1alpha1.HostCheck{{Check: f.Check, Reason: f.Reason, Status: planner.CheckFatal}}, Node: &corev1.Node{}}
+		return found.Match(rule.When) != nil
+	}
+	wasSilenced := int(status.Matching)+len(e.nodesWithSilenced(matches)) >= e.limits.Storm
+	ends := e.cooldownEnd(wasSilenced)
 	if known := before[at].StormEnds; known != nil && known.Time.Before(ends) {
 		ends = known.Time
 	}
@@ -95,7 +101,7 @@ func (r *Result) pauseOf(rule int) planner.Wait {
 func (r *Result) describePauses() (messages []string) {
 	for i := range r.Status.Rules {
 		if r.isPaused(i) {
-			messages = append(messages, "rule "+r.Status.Rules[i].Name+" is paused, because it matched more nodes than limits.storm allows"+reasons.SilenceAll("").Clause())
+			messages = append(messages, "rule "+r.Status.Rules[i].Name+" is paused, because it matched more nodes than limits.storm allows"+reasons.FindSilence.Clause())
 		}
 	}
 	return messages

@@ -1,6 +1,7 @@
 package repair
 
 import (
+	"maps"
 	"slices"
 	"time"
 
@@ -18,6 +19,9 @@ import (
 // maxStorms is the limit of RepairPolicyStatus.Storms in the CRD.
 const maxStorms = 32
 
+// silenceDelay is how long a storm outlasts the silence that ends it, so that the silence reaches all of its nodes first.
+const silenceDelay = 30 * time.Second
+
 // storm is a fault that has been on more nodes of a pool than it may close.
 type storm struct {
 	fettlev1alpha1.Storm
@@ -34,10 +38,10 @@ func (s *storm) wait() planner.Wait {
 
 // silenceHint returns the end of a message about the storm. Only the fault of a check can be silenced.
 func (s *storm) silenceHint() string {
-	if s.Check == "" {
+	if s.Check == "" || s.Ends != nil {
 		return ""
 	}
-	return reasons.SilenceAll(s.Reason).Clause()
+	return reasons.FindSilence.Clause()
 }
 
 // detectStorm decides whether a fault is a storm in a pool, and which nodes it closes.
@@ -55,8 +59,9 @@ func (e *evaluation) detectStorm(fault harm.Fault, gpuPool bool) {
 	case !known:
 		return
 	default:
-		e.coolDownStorm(s, present)
-		if s.isOver(e.Now) {
+		wasSilenced := e.wouldBeStorm(fault, gpuPool, tally)
+		e.coolDownStorm(s, present, wasSilenced)
+		if s.isOver(e.Now, wasSilenced) {
 			return
 		}
 	}
@@ -106,15 +111,51 @@ func (e *evaluation) loadStorm(fault harm.Fault, gpuPool bool) (_ *storm, known 
 // isStorm reports whether a fault is on too many nodes of a pool now, and the policy selects any of them.
 func (e *evaluation) isStorm(present []*occurrence, tally spread.Tally, poolSize int) bool {
 	concernsPolicy := slices.ContainsFunc(present, func(o *occurrence) bool { return !o.bystander })
-	return concernsPolicy && tally.IsStorm(poolSize) && tally.Total() > e.limits.toleratedNodes()
+	return concernsPolicy && e.isTooMany(tally, poolSize)
+}
+
+func (e *evaluation) isTooMany(tally spread.Tally, poolSize int) bool {
+	return tally.IsStorm(poolSize) && tally.Total() > e.limits.toleratedNodes()
+}
+
+// wouldBeStorm reports whether only silences keep a fault from being a storm. counted has the nodes on which it counts.
+func (e *evaluation) wouldBeStorm(fault harm.Fault, gpuPool bool, counted spread.Tally) bool {
+	all := maps.Clone(counted)
+	for _, n := range e.nodesWithSilenced(func(f harm.Fault) bool { return f == fault }) {
+		if n.GPUPool == gpuPool {
+			all[e.rackOf[n.Node.Name]]++
+		}
+	}
+	return all.Total() > counted.Total() && e.isTooMany(all, e.pools[gpuPool].nodes)
+}
+
+// nodesWithSilenced returns the nodes whose agents find a selected fault, and treat it as information.
+func (e *evaluation) nodesWithSilenced(selected func(harm.Fault) bool) (nodes []*Node) {
+	isSilenced := func(f fettlev1alpha1.HostFault) bool {
+		return f.Silenced && f.IsOpen() && selected(harm.Fault{Check: f.Check, Reason: f.Reason})
+	}
+	for i := range e.Nodes {
+		if n := &e.Nodes[i]; n.Host != nil && slices.ContainsFunc(n.Host.Status.Faults, isSilenced) {
+			nodes = append(nodes, n)
+		}
+	}
+	return nodes
+}
+
+// cooldownEnd returns the end of a cooldown that begins now. With a silence, a person has sorted out the false alarms.
+func (e *evaluation) cooldownEnd(wasSilenced bool) time.Time {
+	cooldown := e.limits.Cooldown
+	if wasSilenced {
+		cooldown = min(cooldown, silenceDelay)
+	}
+	return e.Now.Add(cooldown).Truncate(time.Second)
 }
 
 // coolDownStorm sets the end and the members of a storm whose fault is no longer on too many nodes. A node stays in the storm until
 // its fault ends, or the last few would lose their jobs to a wrong check.
-func (e *evaluation) coolDownStorm(s *storm, present []*occurrence) {
-	if s.Ends == nil {
-		ends := e.Now.Truncate(time.Second).Add(e.limits.Cooldown)
-		s.Ends = new(metav1.NewTime(ends.Truncate(time.Second)))
+func (e *evaluation) coolDownStorm(s *storm, present []*occurrence, wasSilenced bool) {
+	if ends := e.cooldownEnd(wasSilenced); s.Ends == nil || wasSilenced && ends.Before(s.Ends.Time) {
+		s.Ends = new(metav1.NewTime(ends))
 	}
 	s.members = slices.DeleteFunc(present, func(o *occurrence) bool {
 		handedOver := o.repair != nil && maintenance.IsHandedOver(o.repair)
@@ -123,8 +164,10 @@ func (e *evaluation) coolDownStorm(s *storm, present []*occurrence) {
 	e.dueAt(s.Ends.Time)
 }
 
-// isOver reports whether a storm that cools down has reached its end, and has no member left.
-func (s *storm) isOver(now time.Time) bool { return len(s.members) == 0 && !now.Before(s.Ends.Time) }
+// isOver reports whether a storm that cools down has reached its end. Unless it was silenced, it must have no member left.
+func (s *storm) isOver(now time.Time, wasSilenced bool) bool {
+	return (wasSilenced || len(s.members) == 0) && !now.Before(s.Ends.Time)
+}
 
 // isStormOrPaused reports whether a fault is a storm, or limits.storm has paused the rule that matches it.
 func (r *Result) isStormOrPaused(rule int, o *occurrence) bool {

@@ -103,7 +103,7 @@ func TestStormStopsNoOtherFaultAndClosesTheNextNodeAfterARelease(t *testing.T) {
 	w.rest(0)
 	w.expect(6, inService, nil)
 	w.expect(10, inService, did(rebooted), verified)
-	if got := fmt.Sprint(w.policy.Status.Conditions); !strings.Contains(got, "kubectl fettle silence --all Broken --for") {
+	if got := fmt.Sprint(w.policy.Status.Conditions); !strings.Contains(got, "to see how to silence a false alarm, run: kubectl fettle status") {
 		t.Errorf("the storm offers no silence: %s", got)
 	}
 	w.hosts[0].checks = nil

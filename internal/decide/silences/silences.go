@@ -12,6 +12,7 @@ import (
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/decide/hoststatus"
+	"github.com/fettle-dev/fettle/internal/decide/parts"
 )
 
 // retention is how long an expired Silence with a generated name is kept, so that it explains why a fault has returned.
@@ -49,11 +50,22 @@ func For(all []Compiled, node *corev1.Node, now time.Time) (faults []fettlev1alp
 	return faults
 }
 
-// Remove returns a check without its silenced subjects. covered is true if nothing of it counts.
-func Remove(active []fettlev1alpha1.SilencedFault, c fettlev1alpha1.HostCheck) (_ fettlev1alpha1.HostCheck, covered bool) {
+// Covers reports whether silences select a fault with all of its codes.
+func Covers(active []fettlev1alpha1.SilencedFault, f fettlev1alpha1.HostFault) bool {
+	_, counted := f.Split(func(one fettlev1alpha1.HostFault) bool {
+		return slices.ContainsFunc(active, func(s fettlev1alpha1.SilencedFault) bool { return s.Matches(one) })
+	})
+	return counted == nil
+}
+
+// Remove returns a check without its silenced subjects. named has the parts that it names. covered is true if nothing of it counts.
+func Remove(active []fettlev1alpha1.SilencedFault, c fettlev1alpha1.HostCheck, named []fettlev1alpha1.Part) (_ fettlev1alpha1.HostCheck, covered bool) {
 	var counted []string
 	for _, f := range hoststatus.FaultsOf(c) {
-		if !slices.ContainsFunc(active, func(s fettlev1alpha1.SilencedFault) bool { return s.Matches(f) }) {
+		if i := slices.IndexFunc(named, func(p fettlev1alpha1.Part) bool { return parts.IsNamed(p.HostDevice, f.Part) }); i >= 0 {
+			f.Serial = named[i].Serial
+		}
+		if !Covers(active, f) {
 			counted = append(counted, f.Part)
 		}
 	}
@@ -64,8 +76,8 @@ func Remove(active []fettlev1alpha1.SilencedFault, c fettlev1alpha1.HostCheck) (
 }
 
 // Cover reports whether silences cover every part that a check names.
-func Cover(active []fettlev1alpha1.SilencedFault, c fettlev1alpha1.HostCheck) bool {
-	_, covered := Remove(active, c)
+func Cover(active []fettlev1alpha1.SilencedFault, c fettlev1alpha1.HostCheck, named []fettlev1alpha1.Part) bool {
+	_, covered := Remove(active, c, named)
 	return covered
 }
 

@@ -1,11 +1,13 @@
 package silences
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/reasons"
 	"github.com/fettle-dev/fettle/internal/reasons/builtin"
 	"github.com/fettle-dev/fettle/internal/strictyaml"
 )
@@ -13,6 +15,9 @@ import (
 // Validate returns an error unless a built-in check declares the fault of a silence, or it is among those that nodes have reported.
 func Validate(s fettlev1alpha1.SilencedFault, reported []fettlev1alpha1.HostFault) error {
 	var known, checks []string
+	if reasons.IsCode(s.Reason) {
+		checks = append(checks, reasons.XidCheck)
+	}
 	for _, f := range slices.Concat(declared(), reported) {
 		known = append(known, f.Reason)
 		if f.Reason == s.Reason {
@@ -27,7 +32,7 @@ func Validate(s fettlev1alpha1.SilencedFault, reported []fettlev1alpha1.HostFaul
 	case !IsFault(s.Reason):
 		return fmt.Errorf("%s cannot be silenced, because it is not a fault that a check has found", s.Reason)
 	case len(checks) == 0:
-		if similar := strictyaml.Closest(s.Reason, slices.Compact(known)); similar != "" {
+		if similar := cmp.Or(reasons.ParseCode(s.Reason), strictyaml.Closest(s.Reason, slices.Compact(known))); similar != "" {
 			return fmt.Errorf("unknown reason %q; did you mean %s?", s.Reason, similar)
 		}
 		return fmt.Errorf("unknown reason %q; use one that the commands faults and why show", s.Reason)

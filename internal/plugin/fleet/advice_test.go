@@ -80,6 +80,8 @@ func TestWhyAndTicketOfferASilence(t *testing.T) {
 	}{
 		"besides three other commands": {inQuarantine(policyHalted), "silence a GPULost --part 0000:10:00.0 --for 7d"},
 		"part with a space":            {texts{recording(fan)}, "silence a FanFailed --part 'Fan 3' --for"},
+		"a code":                       {texts{recording(`{reason: XidResetRequired, part: gpu0, codes: [Xid119], class: Broken}`)}, "silence a Xid119 --part gpu0 --for"},
+		"code like a flag":             {texts{recording(`{reason: XidFatal, codes: [--all], class: Broken}`)}, "silence a XidFatal --for"},
 		"fault of the repair":          {inQuarantine(recording(fan + `, {reason: GPULost, class: Broken}`)), "silence a GPULost --for"},
 		"already silenced":             {inQuarantine(recording(`{reason: GPULost, class: ForInformation, silenced: true}`)), "!fettle silence a"},
 		"information":                  {texts{recording(`{reason: SpaceLow, class: ForInformation}`)}, "!fettle silence"},
@@ -96,32 +98,29 @@ func TestWhyAndTicketOfferASilence(t *testing.T) {
 	}
 }
 
-func TestStormOffersASilenceOfAllNodes(t *testing.T) {
+func TestStormOffersASilenceOfItsNodes(t *testing.T) {
 	type texts = []string
 	const (
-		otherPart = `hosts: [{}, {metadata: {name: b}, status: {faults: [{reason: GPULost, part: other, class: Broken}]}}]`
-		paused    = `repairPolicies: [{spec: {limits: {storm: {atLeast: 1}}}, status: {nodes: 8, storms: []}}]`
+		paused      = `repairPolicies: [{spec: {limits: {storm: {atLeast: 1}}}, status: {nodes: 8, storms: []}}]`
+		coolingDown = `repairPolicies: [{status: {storms: [{ends: "2999-01-01T00:00:00Z"}]}}]`
 	)
 	for name, test := range map[string]struct {
 		changes texts
 		want    string
 	}{
-		"open node":       {texts{gpuLost, namesGPU, repairPolicy, poolStorm}, "silence --all GPULost --part 0000:10:00.0 --for"},
-		"different parts": {closedFor("Storm", namesGPU, poolStorm, otherPart), "silence --all GPULost --for"},
-		"paused rule":     {texts{gpuLost, repairPolicy, poolStorm, paused}, "silence --all GPULost --for"},
+		"open node":          {texts{gpuLost, namesGPU, repairPolicy, poolStorm}, "silence a GPULost --part 0000:10:00.0 --for"},
+		"paused rule":        {texts{gpuLost, repairPolicy, poolStorm, paused}, "silence a GPULost --for"},
+		"too few nodes left": {texts{gpuLost, namesGPU, repairPolicy, poolStorm, coolingDown}, "!fettle silence"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			o := cluster(t, test.changes...)
-			x, _ := o.WhyNode("a", hints)
-			inOrder(t, x.flat(), test.want)
-			inOrder(t, asJSON(t, o.Status(hints).Problems), test.want)
+			inOrder(t, asJSON(t, cluster(t, test.changes...).Status(hints).Problems), test.want)
 		})
 	}
 }
 
 func TestRuleAtItsLimitOffersASilence(t *testing.T) {
 	o := cluster(t, networkDown, recording(`{reason: CNIConfigMissing, class: NotHardware}`), `rules: [{status: {conditions: [{type: AtBound, status: "True"}]}}]`)
-	inOrder(t, asJSON(t, o.Status(hints).Problems), "rule/net", "silence --all CNIConfigMissing --for")
+	inOrder(t, asJSON(t, o.Status(hints).Problems), "rule/net", "silence a CNIConfigMissing --for")
 }
 
 func TestTicketOfARememberedFaultEndsWithARelease(t *testing.T) {

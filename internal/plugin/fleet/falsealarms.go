@@ -9,7 +9,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/reasons"
 )
 
-// silenceable returns the reason and the part of each fault that keeps jobs off a node, or for which it has an urgent repair.
+// silenceable returns the narrowest silence of each fault that keeps jobs off a node, or for which it has an urgent repair.
 // Those of a repair come first. Only an agent that reports can obey a silence.
 func silenceable(health maintenance.Health, history []*fettlev1alpha1.Maintenance) []fettlev1alpha1.SilencedFault {
 	if !health.Reporting {
@@ -21,12 +21,14 @@ func silenceable(health maintenance.Health, history []*fettlev1alpha1.Maintenanc
 			fault := maintenance.FaultOf(m)
 			return IsOpen(m) && maintenance.IsUrgentRepair(m) && fault != nil && fault.Reason == f.Reason
 		}
-		switch s := (fettlev1alpha1.SilencedFault{Reason: f.Reason, Part: f.Part}); {
-		case slices.Contains(repaired, s), slices.Contains(others, s):
-		case slices.ContainsFunc(history, repairs):
-			repaired = append(repaired, s)
-		case f.Class.StopsJobs():
-			others = append(others, s)
+		for _, s := range narrowestSilences(f) {
+			switch {
+			case slices.Contains(repaired, s), slices.Contains(others, s):
+			case slices.ContainsFunc(history, repairs):
+				repaired = append(repaired, s)
+			case f.Class.StopsJobs():
+				others = append(others, s)
+			}
 		}
 	}
 	return append(repaired, others...)
@@ -40,27 +42,25 @@ func unsilencedFaults(host *fettlev1alpha1.Host) []fettlev1alpha1.HostFault {
 	})
 }
 
-// silenceOn returns the command that silences a reason on a node or on "--all", or "" if no such Host that was read has it. It
-// names the part if there is only one, so that the others still count.
-func (o *Objects) silenceOn(node, reason string, hints Hints) string {
-	var named []string
-	for i := range o.Hosts {
-		if node != allNodes && o.Hosts[i].Name != node {
-			continue
-		}
-		for _, f := range unsilencedFaults(&o.Hosts[i]) {
-			if f.Reason == reason {
-				named = append(named, f.Part)
-			}
+// narrowestSilences returns the silences that together cover a fault and nothing else: one for each code, or one for its reason.
+func narrowestSilences(f fettlev1alpha1.HostFault) (all []fettlev1alpha1.SilencedFault) {
+	for _, code := range f.Codes {
+		if reasons.IsCode(code) {
+			all = append(all, fettlev1alpha1.SilencedFault{Reason: code, Part: f.Part})
 		}
 	}
-	switch len(slices.Compact(named)) {
-	case 0:
-		return ""
-	case 1:
-		return hints.Silence(reason, named[0], node)
+	if len(all) == 0 {
+		all = append(all, fettlev1alpha1.SilencedFault{Reason: f.Reason, Part: f.Part})
 	}
-	return hints.Silence(reason, "", node)
+	return all
 }
 
-const allNodes = "--all"
+// silenceOn returns the command that silences the first fault with a reason on a node, or "" if the node has none.
+func (o *Objects) silenceOn(node, reason string, hints Hints) string {
+	for _, f := range unsilencedFaults(find(o.Hosts, node)) {
+		if s := narrowestSilences(f)[0]; f.Reason == reason {
+			return hints.Silence([]string{node}, s.Reason, s.Part)
+		}
+	}
+	return ""
+}

@@ -39,6 +39,7 @@ type Fault struct {
 	Reason   string                    `json:"reason"`
 	Parts    []string                  `json:"parts,omitempty"`
 	Serials  []string                  `json:"serials,omitempty"`
+	Codes    []string                  `json:"codes,omitempty"`
 	Class    fettlev1alpha1.FaultClass `json:"class,omitempty"`
 	Silenced bool                      `json:"silenced,omitempty"`
 	// Workloads had the faulty GPU.

@@ -66,6 +66,7 @@ func reportedFaults(host *fettlev1alpha1.Host) (all []*Fault) {
 		if entry.Serial != "" {
 			f.Serials = append(f.Serials, entry.Serial)
 		}
+		f.Codes = slices.Compact(slices.Sorted(slices.Values(append(f.Codes, entry.Codes...))))
 		if entry.Repeats > f.Repeats {
 			f.Repeats = entry.Repeats
 			f.FirstStart = timeOf(entry.FirstStart).UTC()

@@ -48,12 +48,14 @@ func shellQuote(arg string) string {
 	return "'" + strings.ReplaceAll(arg, "'", `'\''`) + "'"
 }
 
-// Silence returns the command that overrules a false alarm. part may be empty. nodes is the name of a node, "-l" and a selector,
-// or "--all".
-func (h Hints) Silence(reason, part string, nodes ...string) string {
+// Silence returns the command that overrules a false alarm. nodes are the names of nodes, or "-l" and a selector. An empty part
+// is left out.
+func (h Hints) Silence(nodes []string, reason string, parts ...string) string {
 	args := slices.Concat([]string{"silence"}, nodes, []string{reason})
-	if part != "" {
-		args = append(args, "--part", part)
+	for _, part := range parts {
+		if part != "" {
+			args = append(args, "--part", part)
+		}
 	}
 	return h.Plugin(append(args, "--for", "7d", "--comment", "false alarm")...)
 }

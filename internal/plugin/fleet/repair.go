@@ -30,6 +30,8 @@ type RepairPolicy struct {
 	Storm  string   `json:"storm,omitempty"`
 	// StormReason is the first reason of a check that is a storm.
 	StormReason string `json:"stormReason,omitempty"`
+	// SilenceCommands are the result of Objects.StormSilences. Only repairs list sets them.
+	SilenceCommands []string `json:"silenceCommands,omitempty"`
 	// RuleHalt describes the rules that are halted while the policy runs, and SharedCause the faults that began on many nodes at once.
 	RuleHalt    string `json:"ruleHalt,omitempty"`
 	SharedCause string `json:"sharedCause,omitempty"`
@@ -118,10 +120,9 @@ func (o *Objects) repairProblems(p *RepairPolicy, hints Hints) (problems []Probl
 		problems = append(problems, Problem{Subject: subject, Reason: fettlev1alpha1.RepairPolicySharedCause, Message: p.SharedCause, Command: hints.Plugin("hosts", "--by", "reason")})
 	}
 	if p.Storm != "" {
-		problems = append(problems, Problem{
-			Subject: subject, Reason: fettlev1alpha1.RepairPolicyStorm, Message: p.Storm,
-			Command: hints.Plugin("hosts", "--by", "reason"), SilenceCommand: o.stormSilence(hints, find(o.RepairPolicies, p.Name)),
-		})
+		storm := Problem{Subject: subject, Reason: fettlev1alpha1.RepairPolicyStorm, Message: p.Storm, Command: hints.Plugin("hosts", "--by", "reason")}
+		storm.offerSilences(o.StormSilences(p.Name, hints))
+		problems = append(problems, storm)
 	}
 	return problems
 }

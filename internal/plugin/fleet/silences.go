@@ -5,14 +5,18 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/util/sets"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/decide/hoststatus"
+	"github.com/fettle-dev/fettle/internal/decide/parts"
 	"github.com/fettle-dev/fettle/internal/decide/silences"
+	"github.com/fettle-dev/fettle/internal/reasons"
 	"github.com/fettle-dev/fettle/internal/text"
 )
 
@@ -27,7 +31,9 @@ type Silence struct {
 	// Nodes counts the selected nodes, and OpenFaults their faults that match.
 	Nodes      int `json:"nodes"`
 	OpenFaults int `json:"openFaults"`
-	// OldAgents are the selected nodes whose agents ignore silences.
+	// Codes are the error codes of those faults that it hides.
+	Codes []string `json:"codes,omitempty"`
+	// OldAgents are the selected nodes whose agents ignore the silence.
 	OldAgents []string `json:"oldAgents,omitempty"`
 	// Invalid is the error in the selector.
 	Invalid string `json:"invalid,omitempty"`
@@ -57,7 +63,15 @@ func (s *Silence) Terms() string {
 
 // Reach returns what the silence matches, in words.
 func (s *Silence) Reach() string {
-	return Count(s.Nodes, "node") + " and " + Count(s.OpenFaults, "open fault")
+	return Count(s.Nodes, "node") + " and " + Count(s.OpenFaults, "open fault") + inBrackets(s.Codes)
+}
+
+// FaultWithCodes is like Fault, but also names the codes that the silence of a whole reason hides now.
+func (s *Silence) FaultWithCodes() string {
+	if reasons.IsCode(s.Reason) {
+		return s.Fault()
+	}
+	return s.Fault() + inBrackets(s.Codes)
 }
 
 // loadSilences tolerates a cluster of an earlier release, and a role that was written for one.
@@ -104,14 +118,28 @@ func (o *Objects) SelectedHosts(s silences.Compiled) (selected []*fettlev1alpha1
 
 func (s *Silence) add(host *fettlev1alpha1.Host) {
 	s.Nodes++
-	if silences.IgnoredBy(host) {
+	if s.isIgnoredBy(host) {
 		s.OldAgents = append(s.OldAgents, host.Name)
 	}
 	for _, f := range hoststatus.OpenFaults(host) {
-		if s.Matches(f) {
+		if hidden, _ := f.Split(s.Matches); hidden != nil {
 			s.OpenFaults++
+			s.Codes = sets.List(sets.New(s.Codes...).Insert(hidden.Codes...))
 		}
 	}
+}
+
+// isIgnoredBy reports whether the agent of a Host is too old for the silence. Those of 0.5 know no codes and serial numbers.
+func (s *Silence) isIgnoredBy(host *fettlev1alpha1.Host) bool {
+	if silences.IgnoredBy(host) {
+		return true
+	}
+	version := release(cmp.Or(host.Status.Agent, &fettlev1alpha1.HostAgent{}).Version)
+	if version == nil || version.Major() > 0 || version.Minor() != 5 {
+		return false
+	}
+	hasSerial := func(p fettlev1alpha1.Part) bool { return s.Part != "" && strings.EqualFold(p.Serial, s.Part) }
+	return reasons.IsCode(s.Reason) || slices.ContainsFunc(parts.Of(host.Status.Hardware), hasSerial)
 }
 
 // addSilences adds the active silences, and warns of those that cannot work.
@@ -125,7 +153,7 @@ func (o *Objects) addSilences(status *Status, hints Hints) {
 			status.Problems = append(status.Problems, Problem{Subject: subject, Reason: "Invalid", Message: "spec.nodeSelector: " + s.Invalid, Command: hints.Kubectl("edit", "silences.fettle.dev", s.Name)})
 			continue
 		case len(s.OldAgents) > 0:
-			status.Warnings = append(status.Warnings, Problem{Subject: subject, Reason: "AgentTooOld", Message: "it has no effect on " + Count(len(s.OldAgents), "node") + " with an agent older than 0.5.0"})
+			status.Warnings = append(status.Warnings, Problem{Subject: subject, Reason: "AgentTooOld", Message: "it has no effect on " + Count(len(s.OldAgents), "node") + " with an agent that is too old for it"})
 		}
 		status.Silences = append(status.Silences, s)
 	}
@@ -140,15 +168,16 @@ func (e *nodeExplainer) explainSilences() {
 			continue
 		}
 		s := Silence{Name: object.Name, SilenceSpec: object.Spec}
+		s.add(e.host)
 		counts := slices.ContainsFunc(hoststatus.OpenFaults(e.host), func(f fettlev1alpha1.HostFault) bool { return !f.Silenced && s.Matches(f) })
 		switch {
 		case !s.IsActive(e.Now) && counts:
 			e.link("silence", s.Name, "", "expired; %s was silenced %s", s.Fault(), s.Terms())
 		case !s.IsActive(e.Now):
-		case silences.IgnoredBy(e.host):
-			e.link("silence", s.Name, "", "%s still counts, because the agent is older than 0.5.0", s.Fault())
+		case len(s.OldAgents) > 0:
+			e.link("silence", s.Name, "", "%s still counts, because the agent is too old for this silence", s.Fault())
 		default:
-			e.link("silence", s.Name, "", "%s is silenced %s", s.Fault(), s.Terms())
+			e.link("silence", s.Name, "", "%s is silenced %s", s.FaultWithCodes(), s.Terms())
 			unexplained = slices.DeleteFunc(unexplained, s.Matches)
 		}
 	}

@@ -315,7 +315,7 @@ func (o *outage) addRules(s *Status, hints Hints) {
 				slices.Contains([]string{ruleAtBound, "ObjectsUnusable", "ReporterRepelled"}, c.Type) && c.Status == metav1.ConditionTrue {
 				p := Problem{Subject: "rule/" + rule.Name, Reason: c.Reason, Message: c.Message, Command: hints.Kubectl("describe", "nodereadinessrule", rule.Name)}
 				if c.Type == ruleAtBound {
-					p.SilenceCommand = o.limitSilence(rule, hints)
+					p.offerSilences(o.limitSilences(rule, hints))
 				}
 				s.Problems = append(s.Problems, p)
 			}

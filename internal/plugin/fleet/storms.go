@@ -59,40 +59,43 @@ func isUntriedInIncident(m *fettlev1alpha1.Maintenance) bool {
 	return m.Annotations[fettlev1alpha1.SharedCauseAnnotation] != "" && len(m.Status.Attempts) == 0
 }
 
-// stormSilence returns the command that silences the first storm of the policies, or "" if no check reports one.
-func (o *Objects) stormSilence(hints Hints, policies ...*fettlev1alpha1.RepairPolicy) string {
-	for _, policy := range policies {
-		for _, reason := range o.stormReasons(policy) {
-			if command := o.silenceOn(allNodes, reason, hints); command != "" {
-				return command
-			}
-		}
+// StormSilences returns the commands that silence the storms of a policy, and the most common fault of each rule that limits.storm
+// has paused. A storm that is ending has none, because the faults that are left may be real. It uses Nodes and Hosts.
+func (o *Objects) StormSilences(name string, hints Hints) (commands []string) {
+	policy := find(o.RepairPolicies, name)
+	hosts := index(o.Hosts)
+	add := func(reason string, selects func(*corev1.Node) bool) {
+		commands = append(commands, slices.DeleteFunc(o.fleetSilences(reason, selects, hints), func(c string) bool { return slices.Contains(commands, c) })...)
 	}
-	return ""
-}
-
-// stormReasons returns the reasons of a policy's storms, and the most common one of each rule that limits.storm has paused.
-func (o *Objects) stormReasons(policy *fettlev1alpha1.RepairPolicy) (all []string) {
 	for _, s := range policy.Status.Storms {
-		all = append(all, s.Reason)
-	}
-	for i := range policy.Spec.Rules {
-		if rule := &policy.Spec.Rules[i]; pausedRule(policy, rule.Name) != nil {
-			hosts := index(o.Hosts)
-			all = append(all, o.commonReason(func(node *corev1.Node) string {
-				return cmp.Or(view.Health(node, hosts[node.Name]).Match(rule.When), &maintenance.Fault{}).Trigger.Reason
-			}))
+		if s.Ends == nil {
+			add(s.Reason, func(node *corev1.Node) bool { return spread.InGPUPool(node, hosts[node.Name]) == s.GPUPool })
 		}
 	}
-	return all
+	for _, rule := range policy.Spec.Rules {
+		if paused := pausedRule(policy, rule.Name); paused != nil && paused.StormEnds == nil {
+			add(o.commonReason(func(node *corev1.Node) string {
+				return cmp.Or(view.Health(node, hosts[node.Name]).Match(rule.When), &maintenance.Fault{}).Trigger.Reason
+			}), anyNode)
+		}
+	}
+	return commands
 }
 
-// limitSilence returns the command that silences the most common fault that fails a rule, or "".
-func (o *Objects) limitSilence(rule *readinessv1alpha1.NodeReadinessRule, hints Hints) string {
+func anyNode(*corev1.Node) bool { return true }
+
+// limitSilences returns the commands that silence the most common fault that fails a rule.
+func (o *Objects) limitSilences(rule *readinessv1alpha1.NodeReadinessRule, hints Hints) []string {
 	reason := o.commonReason(func(node *corev1.Node) string {
 		return cmp.Or(faultyCondition(rule, node), &corev1.NodeCondition{}).Reason
 	})
-	return o.silenceOn(allNodes, reason, hints)
+	return o.fleetSilences(reason, anyNode, hints)
+}
+
+// offerSilences sets the commands that overrule a problem.
+func (p *Problem) offerSilences(commands []string) {
+	p.SilenceCommands = commands
+	p.SilenceCommand = cmp.Or(commands...)
 }
 
 // commonReason returns the reason that most nodes have. reasonOf returns "" for a node without one.
@@ -109,12 +112,10 @@ func (o *Objects) commonReason(reasonOf func(*corev1.Node) string) (common strin
 	return common
 }
 
-// actStorm offers the advice for a storm. silence may be empty.
-func (e *explainer) actStorm(silence string) {
+// actStorm offers the advice for a storm. The silence needs the Hosts of all nodes, which only status reads.
+func (e *explainer) actStorm() {
 	e.act("Find the common cause, such as an update", e.hints.Plugin("hosts", "--by", "reason"))
-	if silence != "" {
-		e.offer(rankOverrule, "If the storm is a false alarm, silence it", silence)
-	}
+	e.act("If the storm is a false alarm, see how to silence it", e.hints.Plugin("status"))
 }
 
 func (e *explainer) actIncident() {

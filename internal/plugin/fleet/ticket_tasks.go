@@ -94,7 +94,7 @@ func oncePerPart(faults []OpenFault) (kept []OpenFault) {
 // addFaultCommands adds the commands that end the faults which the node reports now.
 func (t *Ticket) addFaultCommands(health maintenance.Health, history []*fettlev1alpha1.Maintenance, hints Hints) {
 	for _, f := range silenceable(health, history) {
-		t.SilenceCommands = append(t.SilenceCommands, hints.Silence(f.Reason, f.Part, t.Node))
+		t.SilenceCommands = append(t.SilenceCommands, hints.Silence([]string{t.Node}, f.Reason, f.Part))
 	}
 	if !health.Reporting {
 		return

@@ -239,6 +239,7 @@ type Problem struct {
 	Command string `json:"command,omitempty"`
 	// Fix has the values that end the problem.
 	Fix Action `json:"fix,omitzero"`
-	// SilenceCommand overrules a storm that is a false alarm.
-	SilenceCommand string `json:"silenceCommand,omitempty"`
+	// SilenceCommands overrule a storm that is a false alarm, each on one kind of host. SilenceCommand is the first.
+	SilenceCommands []string `json:"silenceCommands,omitempty"`
+	SilenceCommand  string   `json:"silenceCommand,omitempty"`
 }

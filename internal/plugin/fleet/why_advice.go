@@ -38,6 +38,6 @@ func (e *nodeExplainer) offerOnHost(r rank, purpose string, args ...string) {
 func (e *nodeExplainer) offerSilence() {
 	if faults := silenceable(e.healthOf(e.node.Name), e.history); len(faults) > 0 && e.summary.Verdict != Updating {
 		f := faults[0]
-		e.offer(rankOverrule, "If "+f.Reason+" is a false alarm, silence it", e.hints.Silence(f.Reason, f.Part, e.node.Name))
+		e.offer(rankOverrule, "If "+f.Reason+" is a false alarm, silence it", e.hints.Silence([]string{e.node.Name}, f.Reason, f.Part))
 	}
 }

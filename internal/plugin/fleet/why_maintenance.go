@@ -137,7 +137,7 @@ func (e *nodeExplainer) explainMaintenanceWait(m *Maintenance) {
 	case planner.FleetPaused:
 		e.actResumeFleet()
 	case planner.Storm:
-		e.actStorm(e.silenceOn(allNodes, m.FaultName(), e.hints))
+		e.actStorm()
 	case planner.FleetStopped:
 		e.explainFleetVerdict()
 	case planner.BudgetSpent:

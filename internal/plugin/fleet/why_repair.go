@@ -85,7 +85,7 @@ func (e *nodeExplainer) explainPolicy(policy *fettlev1alpha1.RepairPolicy, healt
 		link(string(planner.Storm), "it has matched too many nodes, and is paused until %s", paused.StormEnds.UTC().Format(time.RFC3339))
 	case paused != nil:
 		link(string(planner.Storm), "limits.storm has paused it, because it matches %d of %s", paused.Matching, Count(int(policy.Status.Nodes), "node"))
-		e.actStorm(e.stormSilence(e.hints, policy))
+		e.actStorm()
 	case e.workFinding(e.node).Verdict == Updating && health.Reporting:
 		link(string(planner.RolloutInProgress), "a rollout works on the node")
 	case wanted == nil && fault.Due.After(e.Now):
@@ -106,7 +106,7 @@ func (e *nodeExplainer) explainPolicy(policy *fettlev1alpha1.RepairPolicy, healt
 		e.explainFleetVerdict()
 	case storm != nil:
 		link(string(planner.Storm), "%s is a storm on %d %s; it closes at most %d, and only nodes without jobs are repaired", storm.Reason, storm.Nodes, poolName(storm.GPUPool), storm.Limit)
-		e.actStorm(e.stormSilence(e.hints, policy))
+		e.actStorm()
 	default:
 		link("Pending", "the controller has not requested the repair yet")
 	}

@@ -123,7 +123,7 @@ func (e *explainer) explainWait(nw *nodewrightv1alpha1.NodeWright, w Wait) {
 	case w.Reason == string(planner.BudgetSpent):
 		e.actOnBudget()
 	case w.Reason == string(planner.Storm):
-		e.actStorm(e.stormSilence(e.hints, e.orderedRepairPolicies()...))
+		e.actStorm()
 		e.actRollback(nw)
 	case multipliesNodes(w):
 		e.act("Add the taint to the NodePool, with the command above", "")

@@ -175,7 +175,9 @@ func printStatus(s *session.Session, st *fleet.Status) {
 		printValues(s, p.Fix)
 		if p.SilenceCommand != "" {
 			fmt.Fprintln(s.Out, "  If it is a false alarm:")
-			s.PrintCommand(session.Plain, p.SilenceCommand)
+		}
+		for _, command := range p.SilenceCommands {
+			s.PrintCommand(session.Plain, command)
 		}
 	}
 }
@@ -296,7 +298,7 @@ func rolloutLines(st *fleet.Status) []string {
 func silenceLines(st *fleet.Status) (lines []string) {
 	for i := range st.Silences {
 		s := &st.Silences[i]
-		lines = append(lines, s.Target()+": "+s.Fault()+" "+s.Terms())
+		lines = append(lines, s.Target()+": "+s.FaultWithCodes()+" "+s.Terms())
 	}
 	return lines
 }

@@ -9,6 +9,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/types"
@@ -89,6 +90,7 @@ func Check(ctx context.Context, files []cli.File) Result {
 			case *fettlev1alpha1.Silence:
 				r.Silences = append(r.Silences, object)
 				r.Warnings = append(r.Warnings, blankFilters(o.Where, c.Documents[object])...)
+				r.Notes = append(r.Notes, silenceNotes(o.Where, object, time.Now())...)
 			case *fettlev1alpha1.Maintenance:
 				r.Maintenances = append(r.Maintenances, object)
 			}

@@ -1,13 +1,18 @@
 package lint
 
 import (
+	"fmt"
+	"slices"
 	"strings"
+	"time"
 
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/util/validation"
 	"k8s.io/apimachinery/pkg/util/validation/field"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/decide/silences"
+	"github.com/fettle-dev/fettle/internal/reasons"
 	"github.com/fettle-dev/fettle/internal/reasons/builtin"
 )
 
@@ -18,15 +23,30 @@ func checkSilence(s *fettlev1alpha1.Silence) (errs field.ErrorList, warnings []s
 	if err := silences.Compile(s).Invalid; err != nil {
 		errs = append(errs, field.Invalid(field.NewPath("spec", "nodeSelector"), field.OmitValueType{}, err.Error()))
 	}
-	isBuiltIn := builtin.Reason(s.Spec.Reason).Name != ""
+	if name := s.Spec.NodeName; name != "" && len(validation.IsDNS1123Subdomain(name)) > 0 {
+		warnings = append(warnings, fmt.Sprintf("spec.nodeName: no node can have the name %q; for several nodes, use nodeSelector", name))
+	}
+	isKnown := builtin.Reason(s.Spec.Reason).Name != "" || reasons.ParseCode(s.Spec.Reason) != "" || isBuiltInCheck(s.Spec.Check)
 	switch err := silences.Validate(s.Spec.SilencedFault, nil); {
 	case err == nil:
-	case isBuiltIn:
+	case isKnown:
 		warnings = append(warnings, "spec.reason: "+err.Error())
 	case s.Spec.Check == "":
 		warnings = append(warnings, "spec.reason: "+err.Error()+" (for a reason of your own check, set spec.check)")
 	}
 	return errs, warnings
+}
+
+func isBuiltInCheck(name string) bool {
+	return name != "" && slices.ContainsFunc(builtin.Kinds(), func(k builtin.Kind) bool { return k.Name == name && !k.Template })
+}
+
+// silenceNotes notes an expired Silence. It is no warning, because the same file must not start to fail a strict check.
+func silenceNotes(where string, s *fettlev1alpha1.Silence, now time.Time) []string {
+	if s.Spec.IsActive(now) {
+		return nil
+	}
+	return []string{fmt.Sprintf("%s: spec.expires: the silence expired at %s; extend it or remove it", where, s.Spec.Expires.UTC().Format(time.RFC3339))}
 }
 
 // blankFilters warns of the keys of a Silence that have no value. The API server drops them, which widens the silence.

@@ -19,6 +19,12 @@ func TestSilenceOfTheManual(t *testing.T) {
 		"as printed":            {},
 		"a misspelt reason":     {"FanFailed", "FanFaild", "did you mean FanFailed"},
 		"an own reason":         {"FanFailed", "PumpSlow\n  check: pump", ""},
+		"a built-in check":      {"FanFailed", "FanFaild\n  check: bmc", "did you mean FanFailed"},
+		"a code":                {"FanFailed", "Xid119", ""},
+		"a code of no check":    {"FanFailed", "Xid119\n  check: bmc", "these do: gpu-xid"},
+		"a misspelt code":       {"FanFailed", "XID119\n  check: gpu-xid", "did you mean Xid119"},
+		"a range of nodes":      {"nodeSelector:\n    matchLabels: {pool: a100}", "nodeName: gpu-[1-4]", "spec.nodeName"},
+		"expired":               {"2036", "2016", ""},
 		"a blank part":          {"FAN3", "", "spec.part"},
 		"an empty part":         {"FAN3", `""`, "spec.part"},
 		"blank labels":          {"{pool: a100}", "", "matchLabels"},
@@ -31,6 +37,9 @@ func TestSilenceOfTheManual(t *testing.T) {
 		got := strings.Join(slices.Concat(r.Errors, r.Warnings), "; ")
 		if isClean := got == "" && r.Objects() == 1; !strings.Contains(got, tc.finding) || isClean != (tc.finding == "") {
 			t.Errorf("%s: got %q, want %q", name, got, tc.finding)
+		}
+		if isNoted := strings.Contains(strings.Join(r.Notes, ""), "expired at 2016"); isNoted != (name == "expired") {
+			t.Errorf("%s: got the notes %q", name, r.Notes)
 		}
 	}
 }

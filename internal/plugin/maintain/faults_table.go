@@ -160,7 +160,7 @@ func actionsOf(f *fleet.Fault, outage string) (all []string) {
 	case len(f.WouldTaint) > 0:
 		return append(all, "would taint ("+strings.Join(f.WouldTaint, ", ")+")")
 	case f.Silenced:
-		return []string{"silenced"}
+		return []string{text.Join(" ", "silenced", strings.Join(f.Codes, ", "))}
 	case len(all) == 0:
 		return []string{"no repair rule"}
 	}

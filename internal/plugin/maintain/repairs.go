@@ -1,7 +1,7 @@
 package maintain
 
 import (
-	"cmp"
+	"context"
 	"fmt"
 	"slices"
 	"strings"
@@ -54,11 +54,35 @@ that need a person come first. For a policy in dry run, it names the first nodes
 				return err
 			}
 			list := repairList{o.ListRepairPolicies(), o.ListMaintenances(finished)}
+			if err := list.addSilenceCommands(cmd.Context(), s, policies.Items); err != nil {
+				return err
+			}
 			return s.Print(list, func() { list.print(s, time.Now()) })
 		},
 	}
 	cmd.Flags().BoolVar(&finished, "all", false, "Also list the Maintenances that have finished")
 	return cmd
+}
+
+// addSilenceCommands reads the Nodes and the Hosts only if a policy has a storm.
+func (l repairList) addSilenceCommands(ctx context.Context, s *session.Session, policies []fettlev1alpha1.RepairPolicy) error {
+	if !slices.ContainsFunc(l.Policies, func(p fleet.RepairPolicy) bool { return p.Storm != "" }) {
+		return nil
+	}
+	loader, err := s.Loader()
+	if err != nil {
+		return err
+	}
+	o, err := loader.Load(ctx, fleet.Nodes|fleet.Hosts)
+	if err != nil {
+		s.Warnf("cannot tell how to silence the storm: %v", err)
+		return nil
+	}
+	o.RepairPolicies = policies
+	for i := range l.Policies {
+		l.Policies[i].SilenceCommands = o.StormSilences(l.Policies[i].Name, s.Hints())
+	}
+	return nil
 }
 
 func (l repairList) print(s *session.Session, now time.Time) {
@@ -121,7 +145,10 @@ func (l repairList) notes(hints fleet.Hints) (notes []string) {
 		note(p.RuleHalt != "", "has a halted rule: %s. To resume it, run: %s", p.RuleHalt, hints.Plugin("repairs", "resume", p.Name))
 		note(p.SharedCause != "", "has an incident: %s.", p.SharedCause)
 		note(p.State == repair.Paused, "is paused. To resume it, run: %s", hints.Plugin("repairs", "resume", p.Name))
-		note(p.Storm != "", "has a storm: %s. If a check is wrong, run: %s", p.Storm, hints.Silence(cmp.Or(p.StormReason, "REASON"), "", "--all"))
+		note(p.Storm != "", "has a storm: %s.", p.Storm)
+		for _, command := range p.SilenceCommands {
+			notes = append(notes, "If it is a false alarm, run: "+command)
+		}
 		note(p.Warning != "", "has a warning: %s.", p.Warning)
 	}
 	if slices.ContainsFunc(l.Policies, func(p fleet.RepairPolicy) bool { return p.Mode == fettlev1alpha1.RepairDryRun }) {

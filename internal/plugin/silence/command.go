@@ -10,6 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/util/sets"
 	"k8s.io/apimachinery/pkg/util/validation"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
@@ -25,9 +26,11 @@ func Command(s *session.Session) *cobra.Command {
 		Use: "silence (NODE | -l SELECTOR | --all) REASON --comment TEXT", Short: "Overrule a false alarm for a limited time", GroupID: session.GroupOperate,
 		Long: `Overrule a false alarm for a limited time. The agents treat the fault as information, so it causes no taint, repair or
 alert. A node that is out only for this fault returns by itself. Other reasons, and with --part other parts, still count.
+In place of a reason, name one Xid code, such as Xid119, so that the other codes still count.
 
 A selector also covers nodes that join later. To extend a silence, repeat the command.`,
 		Example: `  kubectl fettle silence gpu-17 FanFailed --part FAN3 --for 7d --comment "unused fan header"
+  kubectl fettle silence gpu-17 Xid119 --part 1b:00.0 --comment "a bug of this driver"
   kubectl fettle silence -l pool=a100 PCIeLinkNarrow --for 90d --comment "these servers have x8 slots"`,
 		Args:              func(_ *cobra.Command, args []string) error { return r.setArgs(args) },
 		ValidArgsFunction: session.Positional(s.CompleteNodes),
@@ -36,7 +39,7 @@ A selector also covers nodes that join later. To extend a silence, repeat the co
 	flags := cmd.Flags()
 	flags.StringVarP(&r.selector, "selector", "l", "", "Select nodes by labels, such as pool=gpu")
 	flags.BoolVar(&r.all, "all", false, "Select all nodes")
-	flags.Var((*filter)(&r.spec.Part), "part", "Silence only this part, as the ticket prints it")
+	flags.Var(&r.parts, "part", "Silence only this part: a name, a PCI address, or a serial number, which a new part does not inherit; can be repeated")
 	flags.Var((*filter)(&r.spec.Check), "check", "Silence only this check, if several report the reason")
 	flags.Var(&r.length, "for", "How long the silence lasts, such as 12h or 7d")
 	flags.StringVar(&r.spec.Comment, "comment", "", "Why the fault is harmless (required)")
@@ -105,7 +108,7 @@ func list(ctx context.Context, s *session.Session) error {
 		} else {
 			warnIfIgnored(s, one)
 		}
-		table.Add(one.Name, one.Target(), one.Fault(), one.Nodes, one.OpenFaults, ends, one.Author, one.Comment)
+		table.Add(one.Name, one.Target(), one.FaultWithCodes(), one.Nodes, one.OpenFaults, ends, one.Author, one.Comment)
 	}
 	return s.Print(output{Silences: all}, func() {
 		if len(all) == 0 {
@@ -121,7 +124,7 @@ func warnIfIgnored(s *session.Session, one *fleet.Silence) {
 		s.Warnf("Silence %s selects no node; correct its spec.nodeSelector: %s", one.Name, one.Invalid)
 	}
 	if len(one.OldAgents) > 0 {
-		s.Warnf("%s still counts on %s, because agents before 0.5.0 ignore silences; upgrade the agents", one.Reason, session.Some(one.OldAgents, 5))
+		s.Warnf("%s still counts on %s, because the agent is too old for this silence; upgrade it", one.Reason, session.Some(one.OldAgents, 5))
 	}
 }
 
@@ -165,13 +168,23 @@ func end(ctx context.Context, s *session.Session, names []string) error {
 	})
 }
 
-// sum returns the first silence with what all of them match.
+// sum returns the first silence with the parts of all, and with what all of them match.
 func sum(all []fleet.Silence) *fleet.Silence {
 	total := fleet.Silence{SilenceSpec: all[0].SilenceSpec}
+	targets := sets.New[string]()
+	var named []string
 	for i := range all {
-		total.Nodes += all[i].Nodes
+		if target := all[i].Target(); !targets.Has(target) {
+			targets.Insert(target)
+			total.Nodes += all[i].Nodes
+		}
 		total.OpenFaults += all[i].OpenFaults
+		total.Codes = append(total.Codes, all[i].Codes...)
 		total.OldAgents = append(total.OldAgents, all[i].OldAgents...)
+		named = append(named, all[i].Part)
 	}
+	total.Part = strings.Join(distinct(named), ", ")
+	total.Codes = distinct(total.Codes)
+	total.OldAgents = distinct(total.OldAgents)
 	return &total
 }

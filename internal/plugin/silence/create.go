@@ -27,6 +27,7 @@ type request struct {
 	nodes    []string
 	selector string
 	all      bool
+	parts    filters
 	length   length
 	spec     fettlev1alpha1.SilenceSpec
 }
@@ -60,9 +61,7 @@ func (r *request) run(ctx context.Context, s *session.Session) error {
 	if err != nil {
 		return err
 	}
-	for i := range wanted {
-		wanted[i].Spec.Part = resolvePart(&wanted[i].Spec, o.SelectedHosts(silences.Compile(&wanted[i])))
-	}
+	wanted = r.forEachPart(o, wanted)
 	total := sum(o.MatchSilences(wanted))
 	warnIfIgnored(s, total)
 	for _, warning := range review(o, wanted, s.Hints()) {
@@ -113,6 +112,24 @@ func (r *request) objects(o *fleet.Objects) (all []fettlev1alpha1.Silence, err e
 		all = append(all, s)
 	}
 	return all, err
+}
+
+// forEachPart returns a copy of the Silences for each part, if the request names any.
+func (r *request) forEachPart(o *fleet.Objects, wanted []fettlev1alpha1.Silence) (all []fettlev1alpha1.Silence) {
+	if len(r.parts) == 0 {
+		return wanted
+	}
+	for _, s := range wanted {
+		hosts := o.SelectedHosts(silences.Compile(&s))
+		var resolved []string
+		for _, s.Spec.Part = range r.parts {
+			resolved = append(resolved, resolvePart(&s.Spec, hosts))
+		}
+		for _, s.Spec.Part = range distinct(resolved) {
+			all = append(all, *s.DeepCopy())
+		}
+	}
+	return all
 }
 
 // parseSelector is metav1.ParseToLabelSelector, but also accepts "!=".

@@ -49,3 +49,22 @@ func (f *filter) Set(text string) error {
 	*f = filter(text)
 	return nil
 }
+
+// filters is a filter that can be repeated.
+type filters []string
+
+// String implements pflag.Value.
+func (f *filters) String() string { return strings.Join(*f, ",") }
+
+// Type implements pflag.Value.
+func (*filters) Type() string { return "string" }
+
+// Set implements pflag.Value.
+func (f *filters) Set(text string) error {
+	var one filter
+	if err := one.Set(text); err != nil {
+		return err
+	}
+	*f = distinct(append(*f, string(one)))
+	return nil
+}

@@ -12,6 +12,8 @@ import (
 	"github.com/fettle-dev/fettle/internal/decide/silences"
 	"github.com/fettle-dev/fettle/internal/plugin/fleet"
 	"github.com/fettle-dev/fettle/internal/plugin/session"
+	"github.com/fettle-dev/fettle/internal/reasons"
+	"github.com/fettle-dev/fettle/internal/reasons/builtin"
 )
 
 // maxNamed limits the nodes and parts that a warning names.
@@ -26,22 +28,23 @@ func validate(s fettlev1alpha1.SilencedFault, hosts []fettlev1alpha1.Host) error
 	return silences.Validate(s, reported)
 }
 
-// resolvePart returns the part as the check names it. A ticket also has its serial number, its UUID and the name of its card.
+// resolvePart returns the part as agents match it. A ticket also has the name of a card, and a UUID, which stands for the serial number.
 func resolvePart(s *fettlev1alpha1.SilenceSpec, hosts []*fettlev1alpha1.Host) string {
 	if s.Part == "" {
 		return s.Part
 	}
-	isMeant := func(p fettlev1alpha1.Part) bool {
-		ids := []string{p.Name, p.Address}
-		if s.NodeName != "" { // with a selector, the place of one part would also cover the parts of other nodes
-			ids = append(ids, p.Serial, p.UUID)
-		}
-		return slices.ContainsFunc(ids, func(id string) bool { return strings.EqualFold(id, s.Part) })
-	}
 	var meant []string
 	for _, host := range hosts {
+		for _, p := range parts.Of(host.Status.Hardware) {
+			if p.Serial != "" && (strings.EqualFold(p.Serial, s.Part) || strings.EqualFold(p.UUID, s.Part)) {
+				return p.Serial
+			}
+		}
 		for _, f := range host.Status.Faults {
-			if s.Matches(f) || f.Reason == s.Reason && slices.ContainsFunc(parts.Named(host.Status.Hardware, []string{f.Part}), isMeant) {
+			if f.Serial != "" && strings.EqualFold(f.Serial, s.Part) { // the part has left the host
+				return f.Serial
+			}
+			if isAbout(s, host, f) {
 				meant = append(meant, f.Part)
 			}
 		}
@@ -52,11 +55,26 @@ func resolvePart(s *fettlev1alpha1.SilenceSpec, hosts []*fettlev1alpha1.Host) st
 	return s.Part
 }
 
+// isAbout reports whether a silence matches a fault, or names its part by another of the part's names.
+func isAbout(s *fettlev1alpha1.SilenceSpec, host *fettlev1alpha1.Host, f fettlev1alpha1.HostFault) bool {
+	names := []string{f.Part}
+	for _, p := range parts.Named(host.Status.Hardware, names) {
+		names = append(names, p.Name, p.Address)
+		if s.NodeName != "" { // with a selector, the place of one part would also cover the parts of other nodes
+			names = append(names, p.UUID)
+		}
+	}
+	return slices.ContainsFunc(names, func(name string) bool {
+		f.Part = name
+		return s.Matches(f)
+	})
+}
+
 func distinct(names []string) []string { return slices.Compact(slices.Sorted(slices.Values(names))) }
 
 // effects is what a user may not expect of new Silences.
 type effects struct {
-	nodes, matches int
+	matches int
 	// otherParts have the reason, and are not silenced.
 	otherParts []string
 	// staying are the nodes with a silenced fault that do not return.
@@ -64,24 +82,29 @@ type effects struct {
 	endsRemembered bool
 }
 
-func (e *effects) add(o *fleet.Objects, host *fettlev1alpha1.Host, s fettlev1alpha1.SilencedFault) {
+// add adds a host with its new silences, which have one reason.
+func (e *effects) add(o *fleet.Objects, host *fettlev1alpha1.Host, added []fettlev1alpha1.SilencedFault) {
+	reason := added[0].Reason
+	active := slices.Concat(host.Spec.Silences, added)
 	var matches, stays bool
 	for _, f := range hoststatus.OpenFaults(host) {
-		if s.Matches(f) {
+		hidden, left := f.Split(func(one fettlev1alpha1.HostFault) bool { return silences.Covers(added, one) })
+		if hidden != nil {
 			matches = true
 			e.endsRemembered = e.endsRemembered || f.Remembered
+		}
+		if left == nil {
 			continue
 		}
 		stays = stays || f.Class.StopsJobs()
-		if f.Reason == s.Reason {
-			e.otherParts = append(e.otherParts, f.Describe())
+		if isSimilar := f.Reason == reason || reasons.IsCode(reason) && f.Check == reasons.XidCheck; isSimilar && !f.Silenced {
+			e.otherParts = append(e.otherParts, left.Describe())
 		}
 	}
 	if !matches {
 		return
 	}
 	e.matches++
-	active := append(slices.Clone(host.Spec.Silences), s)
 	keepsNode := func(m *fettlev1alpha1.Maintenance) bool { return m.Quarantines() && !maintenance.IsSilenced(m, active) }
 	if stays || slices.ContainsFunc(o.HistoryOf(host.Name), keepsNode) {
 		e.staying = append(e.staying, host.Name)
@@ -90,15 +113,25 @@ func (e *effects) add(o *fleet.Objects, host *fettlev1alpha1.Host, s fettlev1alp
 
 // review returns the warnings for new Silences.
 func review(o *fleet.Objects, wanted []fettlev1alpha1.Silence, hints fleet.Hints) (warnings []string) {
-	var e effects
+	var hosts []*fettlev1alpha1.Host
+	added := map[*fettlev1alpha1.Host][]fettlev1alpha1.SilencedFault{}
 	for i := range wanted {
 		for _, host := range o.SelectedHosts(silences.Compile(&wanted[i])) {
-			e.nodes++
-			e.add(o, host, wanted[i].Spec.SilencedFault)
+			if added[host] == nil {
+				hosts = append(hosts, host)
+			}
+			added[host] = append(added[host], wanted[i].Spec.SilencedFault)
 		}
 	}
-	if e.nodes == 0 {
+	var e effects
+	for _, host := range hosts {
+		e.add(o, host, added[host])
+	}
+	if len(hosts) == 0 {
 		warnings = append(warnings, "no node has these labels yet")
+	}
+	if reason := wanted[0].Spec.Reason; strings.HasPrefix(reason, "Xid") && builtin.Reason(reason).Name != "" {
+		warnings = append(warnings, reason+" stands for many codes, and this hides them all; to hide only one, name it in place of the reason, such as Xid119")
 	}
 	if e.matches == 0 && len(e.otherParts) > 0 {
 		warnings = append(warnings, "the silence matches no open fault; these still count: "+session.Some(distinct(e.otherParts), maxNamed))

@@ -1,14 +1,17 @@
 package xid
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
 
+	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/health"
 	"github.com/fettle-dev/fettle/internal/host/kmsg/tally"
 	"github.com/fettle-dev/fettle/internal/probes"
 	"github.com/fettle-dev/fettle/internal/probes/kernellog"
+	"github.com/fettle-dev/fettle/internal/reasons"
 )
 
 // interpret returns what faults mean according to the log alone. The policy starts with the given number of configured
@@ -60,7 +63,9 @@ func evaluate(findings []finding) health.Result {
 	var all health.Result
 	for _, reason := range xidReasons {
 		if message, faults := withReason(findings, reason.Name); len(faults) > 0 {
-			all = health.First(all, kernellog.WithEvidence(probes.ResultFor(xidReasons, reason.Name, "%s", message), faults))
+			result := probes.ResultFor(xidReasons, reason.Name, "%s", message)
+			result.Codes = codesOf(faults)
+			all = health.First(all, kernellog.WithEvidence(result, faults))
 		}
 	}
 	if all.Verdict != "" {
@@ -70,6 +75,27 @@ func evaluate(findings []finding) health.Result {
 		return probes.OK("the driver requests no recovery after %s", message)
 	}
 	return probes.OK("the driver has logged no GPU faults")
+}
+
+// codesOf returns the codes of each device. A device has none if they are not all known, so that a silence of one hides no other.
+func codesOf(faults []tally.Fault) health.Codes {
+	byPart := map[string]fettlev1alpha1.FaultCodes{}
+	var incomplete []string
+	for i, f := range faults {
+		part := cmp.Or(kernellog.SubjectsOf(faults[i : i+1])...)
+		e, ok := parse(f.Text)
+		if !ok || len(f.Codes) == tally.MaxCodes {
+			incomplete = append(incomplete, part)
+			continue
+		}
+		for _, code := range append(f.Codes, e.code) {
+			byPart[part] = append(byPart[part], reasons.XidCode(e.isSwitch, code))
+		}
+	}
+	for _, part := range incomplete {
+		delete(byPart, part)
+	}
+	return health.NewCodes(byPart)
 }
 
 func withReason(findings []finding, reason string) (message string, faults []tally.Fault) {

@@ -96,6 +96,12 @@ func parse(text string) (event, bool) {
 	return event{header: h}, ok
 }
 
+// codeOf returns the code of a message that parse accepts.
+func codeOf(text string) int {
+	e, _ := parse(text)
+	return e.code
+}
+
 func newHeader(isSwitch bool, prefix, address, code string) (*header, bool) {
 	n, err := strconv.Atoi(code)
 	if !strings.Contains(address, ".") {

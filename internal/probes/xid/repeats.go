@@ -35,7 +35,7 @@ func (p policy) repeatRules(configured int) []tally.Rule {
 	}
 	repeat := tally.Rule{
 		Reason: ResetAdvised, Texts: texts, Key: "repeats", Count: 2, Within: repeatTime, Burst: crashBurst,
-		Ends: reinitialised, Repaired: Rule{Action: reset}.clearedByReset(),
+		Code: codeOf, Ends: reinitialised, Repaired: Rule{Action: reset}.clearedByReset(),
 		Match: func(text string) (string, bool) {
 			e, ok := parse(text)
 			if !ok {

@@ -82,7 +82,7 @@ var Xid = probes.Define(probes.Kind{
 	return l
 })
 
-const checkName = "gpu-xid"
+const checkName = reasons.XidCheck
 
 // baselineKey is the baseline that records whether the host has had an NVIDIA device since boot.
 const baselineKey = "gpu-xid"
@@ -192,6 +192,9 @@ func (p policy) rules() []tally.Rule {
 				}
 				return e.address, e.code == codeRecoveryAction && p.endsWithAction(i, e)
 			}, Texts: endTexts},
+		}
+		if len(r.Codes) != 1 {
+			rules[i].Code = codeOf
 		}
 		if slices.Contains(r.Codes, codeRecoveryAction) {
 			rules[i].KeepRecent = 1 // each action replaces the one before

@@ -31,6 +31,8 @@ const (
 	overflowPause = time.Millisecond
 	// MaxCount is the maximum Count of a rule. That many timestamps are stored per object.
 	MaxCount = 1000
+	// MaxCodes limits the codes that are stored per object.
+	MaxCodes = 64
 	// maxText limits the stored text of a fault, in bytes.
 	maxText = 203
 )
@@ -74,6 +76,8 @@ type Rule struct {
 	// KeepRecent is the number of an object's latest messages to keep besides the first, for faults whose later
 	// messages add detail.
 	KeepRecent int
+	// Code, if set, returns the error code of a matching message, for a rule that counts several together.
+	Code func(text string) int
 	// Ends matches messages that clear the fault of the object in its group "object", or of all objects if there is no
 	// such group. If it is nil, the fault only expires.
 	Ends *Rule
@@ -111,6 +115,8 @@ type Fault struct {
 	TextAt time.Duration
 	// Recent holds the latest messages, up to the rule's KeepRecent.
 	Recent []string
+	// Codes are the distinct results of the rule's Code, starting with that of Text. It has at most MaxCodes, and may then lack some.
+	Codes []int
 	// First and Last are the times of the oldest and the latest message that count.
 	First, Last time.Duration
 }
@@ -135,6 +141,7 @@ type count struct {
 	Text   string          `json:"text,omitempty"`
 	TextAt *time.Duration  `json:"textAt,omitempty"`
 	Recent []string        `json:"recent,omitempty"`
+	Codes  []int           `json:"codes,omitempty"`
 	// duringLoad is true if a message belongs to the current load of the driver. That is brief, so it is not stored.
 	duringLoad bool
 }
@@ -205,8 +212,11 @@ func (t *Counter) countRecord(rule int, r kmsg.Record) bool {
 	if !ok && r.Loose {
 		object, message, ok = t.rules[rule].matchLoosely(r.Text)
 	}
-	if !ok || t.continuesBurst(rule, object, r.At) {
+	if !ok {
 		return false
+	}
+	if t.continuesBurst(rule, object, r.At) {
+		return t.counts[rule][object].addCode(&t.rules[rule], message)
 	}
 	t.add(rule, object, kmsg.Record{At: r.At, Text: message})
 	return true
@@ -320,7 +330,9 @@ func (t *Counter) add(rule int, object string, r kmsg.Record) {
 	if within := t.rules[rule].Within; len(c.Times) == 0 || within > 0 && r.At-c.Times[len(c.Times)-1] > within {
 		c.Text = strings.Clone(truncate(r.Text))
 		c.TextAt = new(r.At)
+		c.Codes = nil
 	}
+	c.addCode(&t.rules[rule], r.Text)
 	if keepRecent := t.rules[rule].KeepRecent; keepRecent > 0 && !slices.Contains(c.Recent, r.Text) {
 		c.Recent = append(c.Recent[max(len(c.Recent)+1-keepRecent, 0):], strings.Clone(truncate(r.Text)))
 	}
@@ -331,6 +343,19 @@ func (t *Counter) add(rule int, object string, r kmsg.Record) {
 	if over := len(c.Times) - t.rules[rule].count(); over > 0 {
 		c.Times = slices.Delete(c.Times, 0, over)
 	}
+}
+
+// addCode stores the code of a message, and reports whether it is new.
+func (c *count) addCode(rule *Rule, message string) bool {
+	if rule.Code == nil {
+		return false
+	}
+	code := rule.Code(message)
+	isNew := len(c.Codes) < MaxCodes && !slices.Contains(c.Codes, code)
+	if isNew {
+		c.Codes = append(c.Codes, code)
+	}
+	return isNew
 }
 
 // evict handles a new object when the rule is at maxObjects, and returns the name to count it under. It drops expired
@@ -403,7 +428,7 @@ func (t *Counter) ActiveFaults(now time.Duration) []Fault {
 			if len(c.Times) < rule.count() || rule.Within > 0 && now-c.Times[0] > rule.Within {
 				continue
 			}
-			faults = append(faults, Fault{Rule: i, Object: object, Text: c.Text, TextAt: *c.TextAt, Recent: slices.Clone(c.Recent), First: c.Times[0], Last: c.last()})
+			faults = append(faults, Fault{Rule: i, Object: object, Text: c.Text, TextAt: *c.TextAt, Recent: slices.Clone(c.Recent), Codes: slices.Clone(c.Codes), First: c.Times[0], Last: c.last()})
 		}
 		faults = t.appendKept(faults, i)
 		slices.SortFunc(faults[at:], func(a, b Fault) int { return strings.Compare(a.Object, b.Object) })

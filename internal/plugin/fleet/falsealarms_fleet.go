@@ -1,0 +1,146 @@
+package fleet
+
+import (
+	"cmp"
+	"maps"
+	"regexp"
+	"slices"
+
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/util/sets"
+
+	"github.com/fettle-dev/fettle/internal/decide/spread"
+)
+
+// hostKind is what hosts with the same false alarm have in common: their model, and the values of their kindLabels.
+type hostKind struct{ model, labels string }
+
+// kindLabel matches the keys with which clouds, autoscalers and people name a group of like nodes.
+var kindLabel = regexp.MustCompile(`(?i)(pool|node-?group|instance-?group)(-?name)?$|instance-type$|gpu\.product$`)
+
+// kindLabels returns the labels of a node that name its kind, as sorted KEY=VALUE.
+func kindLabels(node *corev1.Node) (labels []string) {
+	for key, value := range node.Labels {
+		if value != "" && kindLabel.MatchString(key) {
+			labels = append(labels, key+"="+value)
+		}
+	}
+	slices.Sort(labels)
+	return labels
+}
+
+// alarm is one reason or code on the hosts of one kind.
+type alarm struct {
+	kind hostKind
+	name string
+	// nodesByPart has the key "" for a fault without a part.
+	nodesByPart map[string]sets.Set[string]
+	nodes       sets.Set[string]
+}
+
+// fleetKinds has the kind of each node, and the nodes that each of the kindLabels selects.
+type fleetKinds struct {
+	of       map[string]hostKind
+	labelsOf map[string][]string
+	selected map[string][]string
+}
+
+func (o *Objects) hostKinds() fleetKinds {
+	kinds := fleetKinds{of: map[string]hostKind{}, labelsOf: map[string][]string{}, selected: map[string][]string{}}
+	for model, names := range o.nodesByModel(index(o.Hosts)) {
+		for _, name := range names {
+			kinds.of[name] = hostKind{model: model}
+		}
+	}
+	for i := range o.Nodes {
+		name := o.Nodes[i].Name
+		kind := kinds.of[name]
+		kinds.labelsOf[name] = kindLabels(&o.Nodes[i])
+		for _, label := range kinds.labelsOf[name] {
+			kind.labels += label + ","
+			kinds.selected[label] = append(kinds.selected[label], name)
+		}
+		kinds.of[name] = kind
+	}
+	return kinds
+}
+
+// fleetSilences returns the commands that silence a reason where it looks like a false alarm, one for each kind of host and code. If
+// it is on many hosts of one kind, those of a kind that has it on few are left out, because theirs may be real.
+func (o *Objects) fleetSilences(reason string, isInStorm func(*corev1.Node) bool, hints Hints) (commands []string) {
+	kinds := o.hostKinds()
+	alarms := o.alarmsOf(reason, isInStorm, kinds)
+	for _, a := range alarms {
+		if alarms[0].nodes.Len() > spread.Few && a.nodes.Len() <= spread.Few {
+			break
+		}
+		parts, nodes := a.commonParts()
+		commands = append(commands, hints.Silence(kinds.target(sets.List(nodes)), a.name, parts...))
+	}
+	return commands
+}
+
+// alarmsOf returns the alarms for a reason on the selected nodes. The one on most nodes comes first.
+func (o *Objects) alarmsOf(reason string, selects func(*corev1.Node) bool, kinds fleetKinds) (alarms []*alarm) {
+	hosts := index(o.Hosts)
+	for i := range o.Nodes {
+		node := &o.Nodes[i]
+		for _, f := range unsilencedFaults(hostOf(node, hosts[node.Name])) {
+			if f.Reason != reason || !selects(node) {
+				continue
+			}
+			for _, s := range narrowestSilences(f) {
+				at := slices.IndexFunc(alarms, func(a *alarm) bool { return a.kind == kinds.of[node.Name] && a.name == s.Reason })
+				if at < 0 {
+					at = len(alarms)
+					alarms = append(alarms, &alarm{kind: kinds.of[node.Name], name: s.Reason, nodesByPart: map[string]sets.Set[string]{}, nodes: sets.New[string]()})
+				}
+				alarms[at].add(node.Name, s.Part)
+			}
+		}
+	}
+	slices.SortFunc(alarms, func(a, b *alarm) int {
+		return cmp.Or(b.nodes.Len()-a.nodes.Len(), cmp.Compare(a.kind.labels, b.kind.labels), cmp.Compare(a.kind.model, b.kind.model), cmp.Compare(a.name, b.name))
+	})
+	return alarms
+}
+
+func (a *alarm) add(node, part string) {
+	if a.nodesByPart[part] == nil {
+		a.nodesByPart[part] = sets.New[string]()
+	}
+	a.nodesByPart[part].Insert(node)
+	a.nodes.Insert(node)
+}
+
+// commonParts returns the parts that most nodes of the alarm report, and those nodes. If there are none, the alarm does not depend
+// on the part, and it returns all nodes.
+func (a *alarm) commonParts() (parts []string, nodes sets.Set[string]) {
+	nodes = sets.New[string]()
+	for _, part := range slices.Sorted(maps.Keys(a.nodesByPart)) {
+		if with := a.nodesByPart[part]; 2*with.Len() >= a.nodes.Len() {
+			parts = append(parts, part)
+			nodes = nodes.Union(with)
+		}
+	}
+	if len(parts) == 0 {
+		return nil, a.nodes
+	}
+	return parts, nodes
+}
+
+// maxNamedNodes is the most nodes that advice names if a selector would also do.
+const maxNamedNodes = 32
+
+// target returns the arguments that select nodes of one kind. That is a label of only this kind if most of its nodes are meant, or
+// too many to name.
+func (k fleetKinds) target(nodes []string) []string {
+	isOtherKind := func(name string) bool { return k.of[name] != k.of[nodes[0]] }
+	for _, label := range k.labelsOf[nodes[0]] {
+		mostAreMeant := len(nodes) > spread.Few && 2*len(nodes) > len(k.selected[label])
+		if (mostAreMeant || len(nodes) > maxNamedNodes) && !slices.ContainsFunc(k.selected[label], isOtherKind) {
+			return []string{"-l", label}
+		}
+	}
+	return nodes
+}

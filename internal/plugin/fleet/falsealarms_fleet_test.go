@@ -1,0 +1,87 @@
+package fleet
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+)
+
+// likeNodes are nodes with the same pool, model and faults. A fault is PART or PART#CODE, where a % stands for the node's number.
+type likeNodes struct {
+	prefix, pool, model string
+	count               int
+	faults              string
+}
+
+func (l likeNodes) addTo(o *Objects) {
+	for i := range l.count {
+		meta := metav1.ObjectMeta{Name: fmt.Sprint(l.prefix, i), Labels: map[string]string{"kubernetes.io/os": "linux", "pool": l.pool}}
+		host := fettlev1alpha1.Host{ObjectMeta: meta}
+		host.Status.Hardware = &fettlev1alpha1.HostHardware{System: fettlev1alpha1.HostSystem{Model: l.model}}
+		for fault := range strings.FieldsSeq(strings.ReplaceAll(l.faults, "%", fmt.Sprint(i))) {
+			fields := strings.Split(fault, "#")
+			host.Status.Faults = append(host.Status.Faults, fettlev1alpha1.HostFault{Reason: "Alarm", Part: fields[0], Codes: fields[1:]})
+		}
+		o.Nodes = append(o.Nodes, corev1.Node{ObjectMeta: meta})
+		o.Hosts = append(o.Hosts, host)
+	}
+}
+
+func TestAdviceForAStormLeavesRealFaultsAlone(t *testing.T) {
+	falseAlarm := likeNodes{"a", "a100", "", 16, "FAN3"}
+	for name, tc := range map[string]struct {
+		nodes []likeNodes
+		want  []string
+	}{
+		"the same part in another pool": {[]likeNodes{falseAlarm, {"h", "h100", "", 1, "FAN3"}}, []string{"-l pool=a100 Alarm --part FAN3"}},
+		"another part in the pool":      {[]likeNodes{falseAlarm, {"b", "a100", "", 1, "FAN5"}}, []string{"-l pool=a100 Alarm --part FAN3"}},
+		"two kinds of hosts": {
+			[]likeNodes{falseAlarm, {"h", "h100", "", 8, "FAN1 FAN2"}},
+			[]string{"-l pool=a100 Alarm --part FAN3", "-l pool=h100 Alarm --part FAN1 --part FAN2"},
+		},
+		"two models in one pool": {[]likeNodes{{"a", "gpu", "X", 4, "FAN3"}, {"b", "gpu", "Y", 1, "FAN3"}}, []string{"a0 a1 a2 a3 Alarm --part FAN3"}},
+		"no label":               {[]likeNodes{{"a", "", "", 4, "FAN3"}}, []string{"a0 a1 a2 a3 Alarm --part FAN3"}},
+		"a few of a large pool":  {[]likeNodes{{"a", "gpu", "", 4, "FAN3"}, {"b", "gpu", "", 12, ""}}, []string{"a0 a1 a2 a3 Alarm --part FAN3"}},
+		"too many to name":       {[]likeNodes{{"a", "gpu", "", 50, "FAN3"}, {"b", "gpu", "", 150, ""}}, []string{"-l pool=gpu Alarm --part FAN3"}},
+		"one code on any GPU":    {[]likeNodes{{"a", "gpu", "", 8, "gpu%#Xid119"}, {"b", "gpu", "", 1, "gpu0#Xid48"}}, []string{"-l pool=gpu Xid119"}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			o := &Objects{}
+			for _, l := range tc.nodes {
+				l.addTo(o)
+			}
+			var got []string
+			for _, command := range o.fleetSilences("Alarm", anyNode, Hints{Program: "fettle"}) {
+				target, _, _ := strings.Cut(strings.TrimPrefix(command, "fettle silence "), " --for")
+				got = append(got, target)
+			}
+			if diff := cmp.Diff(tc.want, got); diff != "" {
+				t.Error(diff)
+			}
+		})
+	}
+}
+
+func TestAgentsOfAnEarlierReleaseIgnoreNarrowSilences(t *testing.T) {
+	for _, tc := range []struct {
+		version, reason, part string
+		ignored               bool
+	}{
+		{"0.5.0", "Xid119", "", true}, {"0.5.0", "XidFatal", "SN1", true}, {"0.5.0", "XidFatal", "gpu0", false}, {"0.6.0", "Xid119", "SN1", false},
+	} {
+		host := &fettlev1alpha1.Host{Status: fettlev1alpha1.HostStatus{
+			Agent: &fettlev1alpha1.HostAgent{Version: tc.version}, FaultsSince: &metav1.Time{},
+			Hardware: &fettlev1alpha1.HostHardware{GPUs: []fettlev1alpha1.DeviceGroup{{Devices: []fettlev1alpha1.HostDevice{{Address: "gpu0", Serial: "SN1"}}}}},
+		}}
+		s := Silence{SilenceSpec: fettlev1alpha1.SilenceSpec{SilencedFault: fettlev1alpha1.SilencedFault{Reason: tc.reason, Part: tc.part}}}
+		if s.isIgnoredBy(host) != tc.ignored {
+			t.Errorf("%+v: got the opposite", tc)
+		}
+	}
+}
