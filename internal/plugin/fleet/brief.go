@@ -54,22 +54,11 @@ func (o *Objects) Brief(n *Node, why *Explanation) Brief {
 			b.Findings = append(b.Findings, f)
 		}
 	}
-	cause := o.rootReason(n)
-	if i := slices.IndexFunc(b.Findings, func(f Finding) bool { return f.Reason == cause }); i > 0 {
+	if i := slices.IndexFunc(b.Findings, func(f Finding) bool { return f.Reason == n.Reason }); i > 0 {
 		b.Findings = slices.Concat(b.Findings[i:i+1], b.Findings[:i], b.Findings[i+1:])
 	}
 	b.Progress = o.progress(n, why, &ticket)
 	return b
-}
-
-// rootReason returns the reason of a node's state or, if a rule taints the node, that of the fault that fails the rule.
-func (o *Objects) rootReason(n *Node) string {
-	if rule, tainted := strings.CutPrefix(n.Source, "rule/"); tainted {
-		if c := faultyCondition(find(o.Rules, rule), find(o.Nodes, n.Name)); c != nil {
-			return c.Reason
-		}
-	}
-	return n.Reason
 }
 
 // repairFindings returns the faults that a repair or a quarantine is for. The node need not report them now.
@@ -164,9 +153,10 @@ func (l *Link) causes(n *Node) bool {
 	case "rollout":
 		return n.Verdict == Failed && n.Source == "nodewright/"+l.Name
 	case "rule":
-		return n.Source == "rule/"+l.Name
+		return n.Source == "rule/"+l.Name && n.Check == "" // otherwise the check has the finding
 	case "taint":
-		return n.Verdict == Held && n.Reason != reasonRuleNotMet && slices.Contains(n.Taints, l.Name)
+		ofUnmetRule := strings.HasPrefix(n.Source, "rule/") && n.Reason != reasonLeftoverTaint
+		return n.Verdict == Held && !ofUnmetRule && slices.Contains(n.Taints, l.Name)
 	case "maintenance": // only the Node shows the quarantine
 		return n.Verdict == Quarantined && n.SafeToSwitchOff.Status == ""
 	}
@@ -232,12 +222,16 @@ func describeProgress(m *Maintenance) string {
 	if !m.Quarantines() { // the state of the node has that
 		states = append(states, cmp.Or(string(m.Phase), "Pending"))
 	}
+	return strings.Join(append(states, describeAttempts(m)...), "; ")
+}
+
+func describeAttempts(m *Maintenance) (states []string) {
 	for _, a := range m.Attempts {
 		if a.Action != fettlev1alpha1.StepQuarantine {
 			states = append(states, string(a.Action)+": "+AttemptState(&a))
 		}
 	}
-	return strings.Join(states, "; ")
+	return states
 }
 
 // FailingConditions returns the types of a node's conditions that report a fault, or that fail a rule.

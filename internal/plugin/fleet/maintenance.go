@@ -293,6 +293,7 @@ func maintenanceFinding(node *corev1.Node, host *fettlev1alpha1.Host, history []
 	}
 	if m := closingRepair(node, history); m != nil {
 		n = Node{Verdict: InMaintenance, Reason: string(m.Status.Phase), Source: maintenanceSource(m), Message: m.Spec.Reason, Since: m.Status.CloseTime.Time, Maintenance: m.Name}
+		n.Repairing = repairedFault(m)
 		n.queued = !maintenance.AwaitsProtectedPods(m)
 	}
 	for _, m := range history {
@@ -301,6 +302,7 @@ func maintenanceFinding(node *corev1.Node, host *fettlev1alpha1.Host, history []
 		}
 		s := SummarizeMaintenance(m)
 		n = Node{Verdict: InMaintenance, Reason: string(s.Phase), Source: maintenanceSource(m), Message: s.Reason, Since: cmp.Or(s.Closed, s.Started), Maintenance: m.Name}
+		n.Repairing = repairedFault(m)
 	}
 	name := node.Annotations[fettlev1alpha1.MaintenanceAnnotation]
 	switch c := condition(node, fettlev1alpha1.ConditionQuarantined); {
@@ -312,6 +314,14 @@ func maintenanceFinding(node *corev1.Node, host *fettlev1alpha1.Host, history []
 		n = Node{Verdict: InMaintenance, Reason: "Cordoned", Source: "maintenance", Message: "cordoned for Maintenance " + name, Maintenance: name}
 	}
 	return n
+}
+
+// repairedFault returns the name of the fault that a Maintenance repairs, or "" for a request.
+func repairedFault(m *fettlev1alpha1.Maintenance) string {
+	if m.Spec.Repair == nil {
+		return ""
+	}
+	return maintenance.FaultName(maintenance.FaultOf(m))
 }
 
 // closingRepair returns a repair that has cordoned a node and waits for its admission, or nil.

@@ -61,7 +61,7 @@ func (o *Objects) summarizeNode(node *corev1.Node, host *fettlev1alpha1.Host, ho
 	}
 	findings := []Node{healthFinding(host), reach, work}
 	if work.Verdict != Updating || !nodemeta.IsClosed(node) { // packages are expected to cause taints
-		findings = append(findings, o.taintFinding(node, problems))
+		findings = append(findings, o.taintFinding(node, host, problems))
 	}
 	if reason := racks.ReasonOf(node); reason != "" {
 		findings = append(findings, Node{Verdict: Cordoned, Reason: string(planner.WaitingForRack), Message: "the cordon is " + reason.Describe()})
@@ -99,6 +99,7 @@ func (o *Objects) summarizeNode(node *corev1.Node, host *fettlev1alpha1.Host, ho
 	for _, t := range problems {
 		n.Taints = append(n.Taints, t.ToString())
 	}
+	n.Silenced = describeSilenced(host)
 	if host.Status.Agent != nil {
 		n.AgentVersion = host.Status.Agent.Version
 		n.agentStarted = host.Status.Agent.StartedAt.Time
@@ -185,10 +186,22 @@ func healthFinding(host *fettlev1alpha1.Host) Node {
 	if !slices.Contains(Verdicts, n.Verdict) { // from a newer agent
 		n.Verdict = Unknown
 	}
-	if i := slices.IndexFunc(health.Checks, func(c fettlev1alpha1.HostCheck) bool { return c.Reason == health.Reason }); i >= 0 {
-		n.Check, n.Source, n.Message = health.Checks[i].Check, "check/"+health.Checks[i].Check, reasons.WithoutCommands(health.Checks[i].Message)
+	if c := checkWith(host, health.Reason); c.Check != "" {
+		n.Check = c.Check
+		n.Source = "check/" + c.Check
+		n.Message = reasons.WithoutCommands(c.Message)
 	}
 	return n
+}
+
+// checkWith returns the first check of a Host that reports a reason, or the zero value.
+func checkWith(host *fettlev1alpha1.Host, reason string) fettlev1alpha1.HostCheck {
+	if health := host.Status.Health; health != nil {
+		if i := slices.IndexFunc(health.Checks, func(c fettlev1alpha1.HostCheck) bool { return c.Reason == reason }); i >= 0 {
+			return health.Checks[i]
+		}
+	}
+	return fettlev1alpha1.HostCheck{}
 }
 
 func kubeletFinding(node *corev1.Node) Node {
@@ -258,11 +271,11 @@ func erroringCondition(nw *nodewrightv1alpha1.NodeWright, node *corev1.Node) *co
 	return nil
 }
 
-func (o *Objects) taintFinding(node *corev1.Node, problems []corev1.Taint) Node {
+func (o *Objects) taintFinding(node *corev1.Node, host *fettlev1alpha1.Host, problems []corev1.Taint) Node {
 	if len(problems) == 0 {
 		return Node{}
 	}
-	if n := o.ruleFinding(node, problems); n.Verdict != "" {
+	if n := o.ruleFinding(node, host, problems); n.Verdict != "" {
 		return n
 	}
 	for _, t := range problems {
@@ -281,12 +294,14 @@ func (o *Objects) taintFinding(node *corev1.Node, problems []corev1.Taint) Node 
 const reasonRuleNotMet = "RuleNotMet"
 
 // ruleFinding returns the finding of a rule that taints the node. One for which the agent names a fault comes first.
-func (o *Objects) ruleFinding(node *corev1.Node, problems []corev1.Taint) (first Node) {
+func (o *Objects) ruleFinding(node *corev1.Node, host *fettlev1alpha1.Host, problems []corev1.Taint) (first Node) {
 	for _, t := range problems {
 		for _, rule := range o.owners(node, t) {
 			n := Node{Verdict: Held, Source: "rule/" + rule, Reason: reasonRuleNotMet, Message: "tainted with " + t.ToString(), Since: timeOf(t.TimeAdded)}
-			if c := faultyCondition(find(o.Rules, rule), node); c != nil {
-				n.Message += " for " + c.Reason + detail(reasons.WithoutCommands(c.Message))
+			if c := faultyCondition(find(o.Rules, rule), node, host); c != nil {
+				n.Reason = c.Reason
+				n.Check = checkWith(host, c.Reason).Check
+				n.Message = cmp.Or(reasons.WithoutCommands(c.Message), n.Message)
 				return n
 			}
 			if first.Verdict == "" {
@@ -298,11 +313,13 @@ func (o *Objects) ruleFinding(node *corev1.Node, problems []corev1.Taint) (first
 }
 
 // faultyCondition returns the first condition of the agent that fails a rule with a fault, or nil.
-func faultyCondition(rule *readinessv1alpha1.NodeReadinessRule, node *corev1.Node) *corev1.NodeCondition {
+func faultyCondition(rule *readinessv1alpha1.NodeReadinessRule, node *corev1.Node, host *fettlev1alpha1.Host) *corev1.NodeCondition {
 	for _, required := range rule.Spec.Conditions {
 		c := condition(node, required.Type)
-		fails := c != nil && c.Status == corev1.ConditionFalse && c.Status != required.RequiredStatus
-		if fails && capacity.HasFaultReason(c) {
+		if c == nil || c.Status == corev1.ConditionUnknown || c.Status == required.RequiredStatus {
+			continue
+		}
+		if capacity.HasFaultReason(c) || checkWith(host, c.Reason).Check != "" { // a check can have a condition of its own
 			return c
 		}
 	}
@@ -355,8 +372,8 @@ func (o *Objects) problemTaints(node *corev1.Node) []corev1.Taint {
 // GroupByReason returns the causes of all nodes that are not Healthy: the worst verdict first, and then the most nodes.
 func GroupByReason(nodes []Node) []Cause {
 	type key struct {
-		verdict                        Verdict
-		reason, source, quarantinedFor string
+		verdict                                   Verdict
+		reason, source, repairing, quarantinedFor string
 	}
 	causes, at := []Cause{}, map[key]int{}
 	for i := range nodes {
@@ -364,10 +381,10 @@ func GroupByReason(nodes []Node) []Cause {
 		if n.Verdict == Healthy {
 			continue
 		}
-		k := key{n.Verdict, n.Reason, n.Source, n.quarantinedFor}
+		k := key{n.Verdict, n.Reason, n.Source, n.Repairing, n.quarantinedFor}
 		if _, known := at[k]; !known {
 			at[k] = len(causes)
-			causes = append(causes, Cause{Verdict: n.Verdict, Reason: n.Reason, Check: n.Check, Source: n.Source, Message: n.Message})
+			causes = append(causes, Cause{Verdict: n.Verdict, Reason: n.Reason, Check: n.Check, Source: n.Source, Repairing: n.Repairing, Message: n.Message})
 		}
 		c := &causes[at[k]]
 		c.Nodes = append(c.Nodes, n.Name)
@@ -376,7 +393,7 @@ func GroupByReason(nodes []Node) []Cause {
 		}
 	}
 	slices.SortStableFunc(causes, func(a, b Cause) int {
-		return cmp.Or(a.Verdict.compare(b.Verdict), len(b.Nodes)-len(a.Nodes), cmp.Compare(a.Reason, b.Reason), cmp.Compare(a.Source, b.Source))
+		return cmp.Or(a.Verdict.compare(b.Verdict), len(b.Nodes)-len(a.Nodes), cmp.Compare(a.Reason, b.Reason), cmp.Compare(a.Source, b.Source), cmp.Compare(a.Repairing, b.Repairing))
 	})
 	return causes
 }

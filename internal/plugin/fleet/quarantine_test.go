@@ -194,7 +194,7 @@ func TestNodeThatDiesBeforeItsRepairActsNeedsAPerson(t *testing.T) {
 func TestTaintShowsItsFault(t *testing.T) {
 	o := cluster(t, tainted, `{rules: [{spec: {conditions: [{type: fettle.dev/NoServiceNeeded}]}}],
   nodes: [{status: {conditions: [{}, {type: fettle.dev/NoServiceNeeded, status: "False", reason: PowerSupplyFailed, message: PSU2 has failed}]}}]}`)
-	inOrder(t, flatEntries(o.Status(hints).Problems), "node a (RuleNotMet): Tainted, from rule/net", "PowerSupplyFailed: PSU2 has failed")
+	inOrder(t, flatEntries(o.Status(hints).Problems), "node a (PowerSupplyFailed): Tainted, from rule/net", "PSU2 has failed")
 }
 
 func TestOpenFaults(t *testing.T) {

@@ -186,11 +186,20 @@ func (e *nodeExplainer) explainSilences() {
 	}
 }
 
-// addSilenced names the faults that a technician can see on the host, and need not repair. host may be nil.
-func (t *Ticket) addSilenced(host *fettlev1alpha1.Host) {
+// describeSilenced returns the open faults that a Host's agent treats as information. host may be nil.
+func describeSilenced(host *fettlev1alpha1.Host) (faults []string) {
 	for _, f := range hoststatus.OpenFaults(host) {
 		if f.Silenced {
-			t.Warnings = append(t.Warnings, f.Describe()+" is silenced as a false alarm, and needs no repair")
+			faults = append(faults, f.Describe())
 		}
+	}
+	return faults
+}
+
+// addSilenced names the faults that a technician can see on the host, and need not repair. host may be nil.
+func (t *Ticket) addSilenced(host *fettlev1alpha1.Host) {
+	for _, f := range describeSilenced(host) {
+		t.hasSilenced = true
+		t.Warnings = append(t.Warnings, f+" is silenced as a false alarm, and needs no repair")
 	}
 }

@@ -86,8 +86,9 @@ func anyNode(*corev1.Node) bool { return true }
 
 // limitSilences returns the commands that silence the most common fault that fails a rule.
 func (o *Objects) limitSilences(rule *readinessv1alpha1.NodeReadinessRule, hints Hints) []string {
+	hosts := index(o.Hosts)
 	reason := o.commonReason(func(node *corev1.Node) string {
-		return cmp.Or(faultyCondition(rule, node), &corev1.NodeCondition{}).Reason
+		return cmp.Or(faultyCondition(rule, node, hostOf(node, hosts[node.Name])), &corev1.NodeCondition{}).Reason
 	})
 	return o.fleetSilences(reason, anyNode, hints)
 }

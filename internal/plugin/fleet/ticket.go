@@ -82,6 +82,8 @@ type Ticket struct {
 	AgentCommands []Action `json:"agentCommands,omitempty"`
 	// AutoRelease is true if replacing the faulty parts starts the verification without ReturnCommand.
 	AutoRelease bool `json:"autoRelease,omitempty"`
+
+	hasSilenced bool
 }
 
 // WaitsSince returns when the node was quarantined, died, became faulty or went to its provider, or zero if it is not listed.

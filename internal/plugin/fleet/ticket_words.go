@@ -73,6 +73,8 @@ func (t *Ticket) NoTask() string {
 		return "none; the node has yet to pass its verification"
 	case len(t.Faults) > 0:
 		return "none; the Maintenance has ended"
+	case t.hasSilenced:
+		return "none while the silence lasts"
 	}
 	return "none; no fault keeps pods off this node"
 }

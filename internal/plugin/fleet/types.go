@@ -70,6 +70,10 @@ type Node struct {
 	Taints []string `json:"taints,omitempty"`
 	// Maintenance is the name of the Maintenance that has the node.
 	Maintenance string `json:"maintenance,omitempty"`
+	// Repairing is the fault of a repair. Reason is then its phase.
+	Repairing string `json:"repairing,omitempty"`
+	// Silenced describes the open faults that do not count because of a silence.
+	Silenced []string `json:"silenced,omitempty"`
 	// Work is the node's status over all NodeWrights. It is empty if none has worked on the node.
 	Work         nodewrightv1alpha1.Status `json:"work,omitempty"`
 	AgentVersion string                    `json:"agentVersion,omitempty"`
@@ -99,6 +103,8 @@ type Cause struct {
 	Reason  string  `json:"reason,omitempty"`
 	Check   string  `json:"check,omitempty"`
 	Source  string  `json:"source,omitempty"`
+	// Repairing is the fault of a repair. Reason is then its phase.
+	Repairing string `json:"repairing,omitempty"`
 	// Message is that of the first node.
 	Message string `json:"message,omitempty"`
 	// Since is the earliest time of the nodes.
@@ -137,6 +143,8 @@ type Explanation struct {
 	// Actions has advice without a command, then the best command, and then at most two others. What helps the node's pods or
 	// other nodes follows, and a silence is last.
 	Actions []Action `json:"actions"`
+	// Short has the fault of a node, what Fettle does and the next command. It is nil if there is nothing to leave out.
+	Short *Explanation `json:"-"`
 }
 
 // Rollout is the progress of a NodeWright.

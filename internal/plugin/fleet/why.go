@@ -112,11 +112,16 @@ func (o *Objects) WhyNode(name string, hints Hints) (x Explanation, found bool) 
 		step(e)
 	}
 	if !e.summary.InService() {
-		e.offer(rankFollow, "Wait until the node is back in service", hints.Plugin("wait", name))
+		e.offerWait(rankFollow)
 	}
 	e.out.Summary = e.summarize()
 	e.out.Actions = bestActions(e.candidates)
+	e.out.Short = e.shorten()
 	return e.out, true
+}
+
+func (e *nodeExplainer) offerWait(r rank) {
+	e.offer(r, "Wait until the node is back in service", e.hints.Plugin("wait", e.node.Name))
 }
 
 // InService reports whether the node takes pods, and has no problem other than a degraded check.
@@ -139,6 +144,8 @@ func (e *nodeExplainer) summarize() string {
 	cause := ""
 	if n.Source != "" {
 		cause = fmt.Sprintf(" (%s, from %s)", n.Reason, n.Source)
+	} else if len(n.Silenced) > 0 {
+		cause = ", apart from " + Count(len(n.Silenced), "silenced fault")
 	}
 	return fmt.Sprintf("Node %s %s. State: %s%s.", n.Name, pods, n.Verdict.Label(), cause)
 }

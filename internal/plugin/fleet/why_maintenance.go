@@ -34,6 +34,8 @@ func (e *nodeExplainer) explainMaintenances() {
 			if m.WaitingFor == planner.NonInterruptPodsRunning {
 				e.actPassJobs(object)
 			}
+		case object.Active():
+			e.offerWait(rankResume)
 		}
 		if !object.Finished() && !maintenance.IsCancelled(object) && !maintenance.Holds(object) {
 			e.offer(rankOptional, "If the work is not wanted, cancel it", e.hints.Plugin("cancel", "maintenance/"+m.Name))

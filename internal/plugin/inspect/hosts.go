@@ -67,7 +67,7 @@ of its topologyKey. Otherwise it is an NVLink clique.`,
 				return s.Print(map[string]any{"nodes": nodes}, func() { printNodes(s, nodes, o.Now) })
 			}
 			causes := fleet.GroupByReason(nodes)
-			return s.Print(map[string]any{"causes": causes}, func() { printCauses(s, causes, len(nodes), o.Now) })
+			return s.Print(map[string]any{"causes": causes}, func() { printCauses(s, causes, nodes, o.Now) })
 		},
 	}
 	cmd.Flags().StringVar(&by, "by", "", `Group the nodes that are not healthy ("reason"), that differ from others of their model ("hardware"), or all by "rack"`)
@@ -84,6 +84,8 @@ func printNodes(s *session.Session, nodes []fleet.Node, now time.Time) {
 	headings := []string{"NODE", "STATE", "PODS", "REASON", "SOURCE", "SINCE"}
 	if s.Output == session.Wide {
 		headings = append(headings, "WORK", "AGENT", "TAINTS", "MESSAGE")
+	} else if anyIsRepaired(nodes) {
+		headings = append(headings, "REPAIRING")
 	}
 	table := session.NewColumns(headings...)
 	table.StyleOf = colorColumn(1)
@@ -92,22 +94,55 @@ func printNodes(s *session.Session, nodes []fleet.Node, now time.Time) {
 		if n.TakesPods {
 			pods = "yes"
 		}
-		table.Add(n.Name, n.Verdict.Label(), pods, n.Reason, n.Source, fleet.Age(n.Since, now), n.Work, n.AgentVersion, strings.Join(n.Taints, ","), n.Message)
+		reason, message := n.Reason, n.Message
+		if isHealthyBySilence(n) {
+			reason = "Silenced"
+			message = strings.Join(n.Silenced, "; ")
+		}
+		row := []any{n.Name, n.Verdict.Label(), pods, reason, n.Source, fleet.Age(n.Since, now)}
+		if s.Output == session.Wide {
+			table.Add(append(row, n.Work, n.AgentVersion, strings.Join(n.Taints, ","), message)...)
+		} else {
+			table.Add(append(row, n.Repairing)...)
+		}
 	}
 	s.PrintColumns(table)
+}
+
+func anyIsRepaired(nodes []fleet.Node) bool {
+	return slices.ContainsFunc(nodes, func(n fleet.Node) bool { return n.Repairing != "" })
+}
+
+func isHealthyBySilence(n *fleet.Node) bool { return n.Verdict == fleet.Healthy && len(n.Silenced) > 0 }
+
+// silencedNote returns the words that follow the number of healthy nodes.
+func silencedNote(nodes []fleet.Node) string {
+	count := 0
+	for i := range nodes {
+		if isHealthyBySilence(&nodes[i]) {
+			count++
+		}
+	}
+	if count == 0 {
+		return ""
+	}
+	return fmt.Sprintf(", %d of them with a silenced fault", count)
 }
 
 // maxNames is the number of nodes that a cause names, unless the output is wide.
 const maxNames = 3
 
-func printCauses(s *session.Session, causes []fleet.Cause, total int, now time.Time) {
+func printCauses(s *session.Session, causes []fleet.Cause, nodes []fleet.Node, now time.Time) {
+	total := len(nodes)
 	if len(causes) == 0 {
-		fmt.Fprintf(s.Out, "%d of %s healthy.\n", total, fleet.Count(total, "node"))
+		fmt.Fprintf(s.Out, "%d of %s healthy%s.\n", total, fleet.Count(total, "node"), silencedNote(nodes))
 		return
 	}
 	headings := []string{"COUNT", "STATE", "REASON", "SOURCE", "SINCE", "NODES"}
 	if s.Output == session.Wide {
 		headings = append(headings, "MESSAGE")
+	} else if anyIsRepaired(nodes) {
+		headings = append(headings, "REPAIRING")
 	}
 	table, affected := session.NewColumns(headings...), 0
 	table.StyleOf = colorColumn(1)
@@ -117,12 +152,16 @@ func printCauses(s *session.Session, causes []fleet.Cause, total int, now time.T
 		if len(c.Nodes) > maxNames && s.Output != session.Wide {
 			names = fmt.Sprintf("%s and %d more", strings.Join(c.Nodes[:maxNames], ","), len(c.Nodes)-maxNames)
 		}
-		table.Add(len(c.Nodes), c.Verdict.Label(), c.Reason, c.Source, fleet.Age(c.Since, now), names, c.Message)
+		last := c.Repairing
+		if s.Output == session.Wide {
+			last = c.Message
+		}
+		table.Add(len(c.Nodes), c.Verdict.Label(), c.Reason, c.Source, fleet.Age(c.Since, now), names, last)
 	}
 	s.PrintColumns(table)
 	count := fleet.Count(len(causes), "cause")
 	if len(causes) == 1 {
 		count = "one cause"
 	}
-	fmt.Fprintf(s.Out, "\n%s, %s; %d healthy. Next: %s\n", fleet.Count(affected, "node"), count, total-affected, s.Hints().Plugin("why", causes[0].Nodes[0]))
+	fmt.Fprintf(s.Out, "\n%s, %s; %d healthy%s. Next: %s\n", fleet.Count(affected, "node"), count, total-affected, silencedNote(nodes), s.Hints().Plugin("why", causes[0].Nodes[0]))
 }

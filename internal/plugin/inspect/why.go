@@ -21,9 +21,9 @@ func newWhy(s *session.Session) *cobra.Command {
 		Use: "why (NODE | nodewright/NAME)", Short: "Explain why a node takes no pods, or what a rollout waits for", GroupID: session.GroupInspect,
 		Long: `Explain why a node takes no pods, or what a rollout waits for.
 
-For a node, it prints the chain from the check to the condition, the rule, the taint, the repair or the rollout, and
-what that waits for. It ends with the best next command and at most two others. For a dead node, it also names the
-pods that cannot move, and prints the commands that free them.
+For a node, it prints the fault, what Fettle does about it, and the next command. For a dead node, it also names the
+pods that cannot move, and prints the commands that free them. -o wide adds the chain from the check to the condition,
+the rule and the taint, advice for a diagnosis, and further commands.
 It exits with 0 whenever it can answer.`,
 		Example: `  kubectl fettle why gpu-17
   kubectl fettle why nodewright/gpu-tuning`,
@@ -97,6 +97,10 @@ func printValues(s *session.Session, a fleet.Action) {
 }
 
 func printExplanation(s *session.Session, x *fleet.Explanation) {
+	isShort := x.Short != nil && s.Output != session.Wide
+	if isShort {
+		x = x.Short
+	}
 	s.Paragraph("", session.Bold, x.Summary, "")
 	if len(x.Chain) > 0 {
 		fmt.Fprintln(s.Out)
@@ -120,7 +124,10 @@ func printExplanation(s *session.Session, x *fleet.Explanation) {
 			s.Paragraph(indent+"| ", session.Plain, "", line)
 		}
 	}
-	if len(x.Actions) > 0 {
+	switch {
+	case isShort && len(x.Actions) > 0:
+		fmt.Fprintln(s.Out, "\nWhat to do (-o wide shows more):")
+	case len(x.Actions) > 0:
 		fmt.Fprintln(s.Out, "\nWhat to do:")
 	}
 	commands := 0
@@ -134,7 +141,7 @@ func printExplanation(s *session.Session, x *fleet.Explanation) {
 			continue
 		}
 		commands++
-		if commands == 2 {
+		if commands == 2 && !isShort {
 			fmt.Fprintln(s.Out, "\nOther commands:")
 		}
 		s.Paragraph("  ", session.Plain, session.OneLine(a.Purpose), ":")

@@ -80,7 +80,7 @@ func TestRebootHoldAndCancel(t *testing.T) {
 	// Another hold waits behind the first, and can be cancelled by its name.
 	later := c.outputOf(t, "hold", node, "--reason=later", "-y")
 	contains(t, later, "Waiting (MaintenanceOpen)")
-	why := c.run(t, "why", node)
+	why := c.run(t, "why", node, "-o", "wide")
 	inOrder(t, why.Stdout, "set for Maintenance "+node+"-hold-", "replace DIMM", "AwaitsRelease")
 	c.outputOf(t, "cancel", strings.Fields(later)[0], "-y")
 	contains(t, c.outputOf(t, "release", node, "--reason=DIMM replaced", "--wait", "-y"), "released", "Succeeded")
@@ -171,7 +171,7 @@ func TestOnCallRepair(t *testing.T) {
 	why := c.awaitOutput(t, []string{"why", node}, "Approval")
 	contains(t, c.run(t, "status", "-o", "wide").Stdout, pool+": Approve", "(Approval)")
 	expectCode(t, c.shell(t, commandIn(t, why, "kubectl fettle repairs approve")+" --wait"), 2, "approved", "Quarantined (StepsFailed)")
-	why = c.awaitOutput(t, []string{"why", node}, "State: Quarantined", "until the quarantine is released", "the policy is halted")
+	why = c.awaitOutput(t, []string{"why", node, "-o", "wide"}, "State: Quarantined", "until the quarantine is released", "the policy is halted")
 	inOrder(t, why.Stdout, "restartUnits: NotVerified", "reboot: NotVerified")
 	c.expectNode(t, f, 0, true, 1)
 	contains(t, c.outputOf(t, "hosts", "-l", "pool="+pool), "Quarantined", "repairpolicy/"+pool)
@@ -180,7 +180,7 @@ func TestOnCallRepair(t *testing.T) {
 	}
 
 	// A user whose role is from before these kinds still sees the quarantine.
-	r := mustAs(t, c.viewer(t, "oncall-repair-viewer", "list", "events"), "why", node)
+	r := mustAs(t, c.viewer(t, "oncall-repair-viewer", "list", "events"), "why", node, "-o", "wide")
 	contains(t, r.Stdout, "State: Quarantined", "kubectl fettle release "+node)
 	if contains(t, r.Stderr, "may not list maintenances"); strings.Contains(r.Stdout, "uncordon") {
 		t.Errorf("the cordon is shown as someone else's: %s", r)
@@ -191,7 +191,7 @@ func TestOnCallRepair(t *testing.T) {
 	curable.Store(true)
 	c.apply(t, strings.Replace(repairPolicyOn(pool, "Approve"), "timeout: 3s", "timeout: 10m", 1))
 	must.NoError(t, f.SetCheck(t.Context(), 1, runtimeDown))
-	c.follow(t, c.awaitOutput(t, []string{"why", other}, "rule runtime matches, but the policy is halted"), "kubectl fettle repairs resume")
+	c.follow(t, c.awaitOutput(t, []string{"why", other, "-o", "wide"}, "rule runtime matches, but the policy is halted"), "kubectl fettle repairs resume")
 	c.awaitOutput(t, []string{"repairs", "list"}, other, "Waiting (Approval)")
 	contains(t, c.outputOf(t, "repairs", "approve", "-l", "pool="+pool, "--wait", "-y"), "Succeeded (Verified)")
 	c.expectNode(t, f, 1, false, 0)

@@ -120,7 +120,7 @@ func TestOnCallFailedPackage(t *testing.T) {
 
 	hosts := c.awaitOutput(t, []string{"hosts", "--by", "reason", "-l", "pool=oncall-failed"}, "Failed", "1 node, one cause")
 	why := c.follow(t, hosts, "kubectl fettle why "+f.Name(1))
-	inOrder(t, why.Stdout, "takes no new pods", "cordon", "rollout", "stage apply of package tuning", "simulated failure", "What to do")
+	inOrder(t, why.Stdout, "takes no new pods", "rollout", "stage apply of package tuning", "simulated failure", "What to do")
 	// A simulated agent has no pod, so logs has only its last report.
 	contains(t, c.shell(t, commandIn(t, why, "kubectl fettle logs")).Stdout, "simulated failure")
 	failsInOneLine(t, c.Kubeconfig(), []string{"logs", f.Name(1), "tunning"}, "reported nothing about package tunning")
@@ -181,7 +181,7 @@ spec: {minAvailable: 1, selector: {matchLabels: {app: db}}}`)
 	contains(t, c.outputOf(t, "rollout", "status", pool), blocks)
 	c.awaitOutput(t, []string{"status", "-o", "wide"}, "nodewright/"+pool+" (DrainBlocked)")
 	why := c.awaitOutput(t, []string{"why", f.Name(0)}, "takes no new pods")
-	inOrder(t, why.Stdout, "cordon", "rollout", "Draining", "waits for", "pod oncall-drain/db-0", "PodDisruptionBudget db", "What to do")
+	inOrder(t, why.Stdout, "rollout", "Draining", "waits for", "pod oncall-drain/db-0", "PodDisruptionBudget db", "What to do")
 	contains(t, c.follow(t, why, "kubectl get poddisruptionbudgets").Stdout, "db")
 
 	// The blocked node has the only slot. Leaving it out lets the rollout continue on another node.
@@ -258,8 +258,11 @@ func TestOnCallTaintedNode(t *testing.T) {
 	inOrder(t, c.outputOf(t, "hosts", "-l", "pool="+pool), f.Name(1), "Unhealthy", f.Name(2), "Unhealthy", f.Name(0), "Healthy")
 	hosts := c.awaitOutput(t, []string{"hosts", "--by", "reason", "-l", "pool=" + pool}, "2 nodes, one cause")
 	why := c.follow(t, hosts, "kubectl fettle why")
-	inOrder(t, why.Stdout, "check", `10-bridge.conflist: \u001b[2Jnot JSON`, "condition", "fettle.dev/NetworkReady", "rule", pool,
-		"taint", "readiness.k8s.io/"+pool, "What to do", "fix or remove the file named in the message")
+	inOrder(t, why.Stdout, "check", `10-bridge.conflist: \u001b[2Jnot JSON`, "taint", "readiness.k8s.io/"+pool, "What to do", "fix or remove the file named in the message")
+	if lines := strings.Count(why.Stdout, "\n"); lines > 12 {
+		t.Errorf("%d lines: %s", lines, why)
+	}
+	inOrder(t, c.outputOf(t, "why", f.Name(1), "-o", "wide"), "check", "condition", "fettle.dev/NetworkReady", "rule", pool, "taint", "What to do")
 	if r := c.run(t, "wait", f.Name(1), "--timeout", "1ms"); r.Code != 3 || !strings.Contains(r.Stderr, "Unhealthy (CNIConfigInvalid)") {
 		t.Errorf("wait for a tainted node: %s", r)
 	}
@@ -291,8 +294,9 @@ spec: {nodeName: oncall-silent-00000, serviceAccountName: nodeagent, termination
 	}
 	expectCode(t, c.run(t, "status", "--watch", "--timeout=1ms"), 2, "AgentSilent")
 	why := c.follow(t, status, "kubectl fettle why "+f.Name(0))
-	inOrder(t, why.Stdout, "agent", "AgentSilent", "condition", "Unknown", "rule", "taint", "What to do", "kubectl logs -n fettle-system nodeagent-x")
+	inOrder(t, why.Stdout, "agent", "AgentSilent", "taint", "What to do", "kubectl logs -n fettle-system nodeagent-x")
 
+	wide := c.run(t, "why", f.Name(0), "-o", "wide")
 	c.follow(t, why, "kubectl delete pod")
 	if pods, err := c.Kube.CoreV1().Pods(fettlev1alpha1.InstallNamespace).List(t.Context(), metav1.ListOptions{}); err != nil || len(pods.Items) > 0 {
 		t.Fatalf("the agent's pod was not deleted: %v", err)
@@ -301,6 +305,6 @@ spec: {nodeName: oncall-silent-00000, serviceAccountName: nodeagent, termination
 	if err := f.SetCondition(t.Context(), 0, fleet.Condition{Type: fettlev1alpha1.ConditionHealthy, Status: corev1.ConditionTrue}); err != nil {
 		t.Fatal(err)
 	}
-	c.follow(t, why, "kubectl fettle wait")
+	c.follow(t, wide, "kubectl fettle wait")
 	contains(t, c.outputOf(t, "status", "--watch", "--wait"), "Normal", "3 of 3 take pods")
 }
