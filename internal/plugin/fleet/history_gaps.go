@@ -70,7 +70,7 @@ func (o *Objects) gaps(from, until time.Time) (all []Gap) {
 	coverage := o.coverage()
 	switch {
 	case o.Watchdog == nil:
-		add(gapNotRecorded, "the recorded period is unknown; check that the controller runs, and that you may get the Lease %s/%s", fettlev1alpha1.LeaseNamespace, fettlev1alpha1.CanaryLease)
+		add(gapNotRecorded, "pauses in the records are unknown, because the controller has not run or you may not get the Lease %s/%s", fettlev1alpha1.LeaseNamespace, fettlev1alpha1.CanaryLease)
 	case coverage.From.IsZero():
 		add(gapNotRecorded, "the controller does not record outages; upgrade it")
 	case until.Sub(coverage.Until) > capacity.MaxPause:

@@ -84,6 +84,9 @@ func (s *snapshot) history(days int, node string) history {
 	for _, gap := range r.Gaps {
 		view.Gaps = append(view.Gaps, gap.Message)
 	}
+	if s.omitted.has(topicRollouts) {
+		view.Gaps = append(view.Gaps, "you may not read rollouts, so a fault that one has caused can count as the node's own")
+	}
 	inNodeHours := r.Total.GPUSeconds == 0 && r.Total.OutOfServiceSeconds > 0
 	if inNodeHours {
 		view.Unit = "node hours"

@@ -44,6 +44,9 @@ func TestTechnicianHasTheSameTotals(t *testing.T) {
 	full := s.Objects
 	want := newSnapshot(&full, testHints, "").history(31, "")
 	got := newSnapshot(&s.asTechnician().Objects, testHints, "", s.omitted...).history(31, "")
+	if !strings.Contains(strings.Join(got.Gaps, "\n"), "may not read rollouts") {
+		t.Errorf("the gaps do not name the omission: %q", got.Gaps)
+	}
 	got.Gaps = want.Gaps
 	equal(t, "the history", got, want)
 }

@@ -56,7 +56,9 @@ func (s *snapshot) repairs(status *fleet.Status) (view repairs) {
 		case m.Quarantines():
 			row.Mark = fleet.Quarantined
 			row.Detail = m.SafeToSwitchOff.Message
-			view.Actions = []fleet.Action{{Purpose: "List the nodes that wait for a technician", Command: s.hints.Plugin("ticket")}}
+			if !s.objects.NodesUnread { // the command needs them
+				view.Actions = []fleet.Action{{Purpose: "List the nodes that wait for a technician", Command: s.hints.Plugin("ticket")}}
+			}
 		case m.Started.IsZero() && m.Closed.IsZero():
 			row.Mark = fleet.Unknown
 		case m.AwaitsJobs(), m.Started.IsZero():

@@ -57,6 +57,7 @@ func TestUIWithTheRolesOfTheChart(t *testing.T) {
 		p.AwaitCount("#map [role=option]", role.cells)
 		p.AwaitCount("#map .silenced", min(role.cells, 1))
 		p.AwaitCount("#rollouts", role.rollouts)
+		p.AwaitCount("#repairs [data-key=open] .command", min(role.cells, 1)) // ticket needs the Nodes
 		if _, omitted, _ := strings.Cut(p.Text("#omitted"), ": "); omitted != role.omitted {
 			t.Errorf("the page of %s omits %q, want %q", role.name, omitted, role.omitted)
 		}
