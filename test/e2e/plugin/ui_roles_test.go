@@ -67,6 +67,9 @@ func TestUIWithTheRolesOfTheChart(t *testing.T) {
 		p.AwaitText(".slot.faulty", fleet.GPUAddress(1))
 		p.Do(chromedp.Click("#views [data-key=history]"))
 		p.AwaitText("#days", "GPU hours lost per day")
+		if role.omitted == "" {
+			p.AwaitText(".gaps", "has recorded outages without a pause only since") // from the controller's Lease
+		}
 		if role.cells > 0 {
 			histories = append(histories, p)
 		}
