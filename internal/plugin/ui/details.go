@@ -70,7 +70,7 @@ func (s *snapshot) details(name string, own nodeObjects) details {
 		Name: name, Node: &summary, Explanation: why, Health: host.Status.Health, Conditions: node.Status.Conditions,
 		Timeline: timeline(node, host, work, o.HistoryOf(name), own.events), EventsError: own.eventsError,
 		Brief: o.Brief(&summary, &why), FailingConditions: o.FailingConditions(node),
-		Silenced: s.silenced()[name], Limited: s.omitted.hidesCauses(), Links: !s.omitted.has(topicRepairs),
+		Silenced: silencedOn(&summary), Limited: s.omitted.hidesCauses(), Links: !s.omitted.has(topicRepairs),
 	}
 }
 

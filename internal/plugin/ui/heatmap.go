@@ -31,7 +31,7 @@ func (s *snapshot) diffCells(before map[string]cell, label string) (after map[st
 	after = make(map[string]cell, len(nodes))
 	for i := range nodes {
 		n := &nodes[i]
-		c := cell{Name: n.Name, Verdict: n.Verdict, Reason: n.Reason, NoPods: !n.TakesPods, Silenced: s.silenced()[n.Name]}
+		c := cell{Name: n.Name, Verdict: n.Verdict, Reason: n.Reason, NoPods: !n.TakesPods, Silenced: silencedOn(n)}
 		if value, has := n.Labels[label]; has {
 			c.Group = cmp.Or(value, "(empty)") // not a valid value of a label
 		}

@@ -219,16 +219,13 @@ func timelineOf(o *fleet.Objects, node string, from time.Time) *nodeTimeline {
 func faultBar(f *fleet.Fault) bar {
 	words := []string{strings.Join(f.Parts, ", "), text.Prefixed("serial ", strings.Join(f.Serials, ", ")), text.Prefixed("ended: ", string(f.EndedBy))}
 	words = append(words, text.Prefixed("released by ", f.ReleasedBy))
-	if f.Silenced {
-		words = append(words, "silenced")
-	}
 	if f.Repeats > 0 {
 		words = append(words, fleet.Count(int(f.Repeats), "time")+" before, first on "+f.FirstStart.Format(time.DateOnly))
 	}
 	if !f.UnknownSince.IsZero() {
 		words = append(words, "the agent has been silent since")
 	}
-	return bar{Kind: "fault", Title: f.Reason, Text: text.Join("; ", words...), Start: f.Start, End: cmp.Or(f.End, f.UnknownSince)}
+	return bar{Kind: "fault", Title: fettlev1alpha1.HostFault{Reason: f.Reason, Codes: f.Codes}.Describe(), Text: text.Join("; ", words...), Start: f.Start, End: cmp.Or(f.End, f.UnknownSince)}
 }
 
 func maintenanceBar(m *fleet.Maintenance) bar {

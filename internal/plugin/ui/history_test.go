@@ -7,6 +7,7 @@ import (
 	"github.com/chromedp/chromedp"
 	"github.com/chromedp/chromedp/kb"
 
+	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/test/browser"
 )
 
@@ -61,4 +62,16 @@ func TestSilencedFaultShowsOnTheMap(t *testing.T) {
 		t.Errorf("the panel hides the silenced fault:\n%s", shown)
 	}
 	p.AwaitText("[data-key='Silenced faults']", "FanFailed on FAN3")
+}
+
+func TestPageNamesErrorCodes(t *testing.T) {
+	s := gpuFleet(1, nodeName)
+	s.Hosts[0].Status.Faults = []fettlev1alpha1.HostFault{{
+		Check: "gpu-xid", Reason: "XidFatal", Codes: []string{"Xid119"}, Part: gpuAddress, Class: "ForInformation", Start: ago(oneDay), Silenced: true,
+	}, {
+		Check: "gpu-xid", Reason: "XidFatal", Codes: []string{"Xid48"}, Part: gpuAddress, Class: "Broken", Start: ago(oneDay),
+	}}
+	view := newSnapshot(&s.Objects, testHints, "")
+	equal(t, "the panel", view.details(nodeName(0), nodeObjects{}).Silenced, "XidFatal (Xid119) on "+gpuAddress)
+	equal(t, "the timeline", view.history(7, nodeName(0)).Timeline.Bars[0].Title, "XidFatal (Xid48)")
 }

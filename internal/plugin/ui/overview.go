@@ -20,7 +20,6 @@ type snapshot struct {
 	hints    fleet.Hints
 	omitted  omissions
 	nodes    func() []fleet.Node
-	silenced func() map[string]string
 	overview func() overview
 	tickets  func() ticketList
 }
@@ -28,7 +27,6 @@ type snapshot struct {
 // newSnapshot returns a snapshot of the objects. stale is why they are out of date, if they are.
 func newSnapshot(o *fleet.Objects, hints fleet.Hints, stale string, omitted ...topic) *snapshot {
 	s := &snapshot{objects: o, hints: hints, omitted: omitted, nodes: sync.OnceValue(o.Summarize)}
-	s.silenced = sync.OnceValue(s.silencedFaults)
 	s.tickets = sync.OnceValue(s.listTickets)
 	s.overview = sync.OnceValue(func() overview { return s.summarize(stale) })
 	return s

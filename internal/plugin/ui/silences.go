@@ -1,9 +1,6 @@
 package ui
 
 import (
-	"k8s.io/apimachinery/pkg/types"
-
-	"github.com/fettle-dev/fettle/internal/decide/hoststatus"
 	"github.com/fettle-dev/fettle/internal/plugin/fleet"
 	"github.com/fettle-dev/fettle/internal/text"
 )
@@ -34,24 +31,5 @@ func (s *snapshot) silences(all []fleet.Silence) (shown []silence) {
 // maxSilenced is the number of silenced faults that the page names for one node.
 const maxSilenced = 8
 
-// silencedFaults names the open faults that the agents have silenced, by node.
-func (s *snapshot) silencedFaults() map[string]string {
-	uids := map[string]types.UID{}
-	for i := range s.objects.Nodes {
-		uids[s.objects.Nodes[i].Name] = s.objects.Nodes[i].UID
-	}
-	all := map[string]string{}
-	for i := range s.objects.Hosts {
-		host := &s.objects.Hosts[i]
-		var names []string
-		for _, f := range hoststatus.OpenFaults(host) {
-			if f.Silenced {
-				names = append(names, f.Describe())
-			}
-		}
-		if len(names) > 0 && host.Spec.NodeUID == uids[host.Name] {
-			all[host.Name] = text.Some(names, maxSilenced)
-		}
-	}
-	return all
-}
+// silencedOn names the open faults of a node that a silence hides.
+func silencedOn(n *fleet.Node) string { return text.Some(n.Silenced, maxSilenced) }
