@@ -98,7 +98,7 @@ func TestPreviewWaitsForPodsOfANotReadyNode(t *testing.T) {
 func TestProtected(t *testing.T) {
 	pods := []corev1.Pod{pod("a"), pod("b", func(p *corev1.Pod) { p.Labels = nil }), pod("c", func(p *corev1.Pod) { p.Status.Phase = corev1.PodSucceeded }), pod("d", ofDaemonSet)}
 	web := labels.SelectorFromSet(labels.Set{"app": "web"})
-	if got := fmt.Sprint(Protected(pods, web)); got != "[{work a  NonInterruptPodsRunning protected by podNonInterruptLabels or protectedPods: waiting for it to finish} {work d  NonInterruptPodsRunning protected by podNonInterruptLabels or protectedPods: waiting for it to finish}]" {
+	if got := fmt.Sprint(Protected(pods, web)); got != "[{work a  NonInterruptPodsRunning protected by podNonInterruptLabels or protectedPods: waiting for it to finish 0} {work d  NonInterruptPodsRunning protected by podNonInterruptLabels or protectedPods: waiting for it to finish 0}]" {
 		t.Error(got)
 	}
 	if got := Protected(pods); got != nil {

@@ -26,7 +26,21 @@ type Remaining struct {
 	Reason          Reason
 	// Message is stable: it contains no numbers that change while the state stays the same.
 	Message string
+	// Fate is set for a protected pod.
+	Fate Fate
 }
+
+// Fate is whether a protected pod stays until it finishes.
+type Fate uint8
+
+// The values of Fate.
+const (
+	Finishes Fate = iota
+	// MayBeEvicted means that its protection has a limit.
+	MayBeEvicted
+	// WillBeEvicted means that its eviction is decided, or has happened.
+	WillBeEvicted
+)
 
 // Blocks reports whether the pod itself keeps a drain from finishing.
 func (r Remaining) Blocks() bool {

@@ -61,6 +61,9 @@ func (v *view) endBeforeAdmission() bool {
 
 func (v *view) waitForAdmission(wait planner.Wait, expires time.Time) {
 	message := wait.Message()
+	if wait.Reason == planner.NonInterruptPodsRunning && v.Evicter != nil {
+		message = "the node is broken, so the repair " + v.Evicter.Name + " evicts its jobs"
+	}
 	if wait.Reason == planner.WindowClosed && !isRepair(v.m) { // it can expire before the window opens
 		message += describeExpiry(expires)
 	} else {

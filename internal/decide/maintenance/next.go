@@ -31,6 +31,8 @@ type Input struct {
 	Stop planner.Wait
 	// Permit is valid if Evaluated is true.
 	Permit Permit
+	// Evicter is a repair that is about to evict the node's jobs, or nil.
+	Evicter *fettlev1alpha1.Maintenance
 	// DrainWait is planner.DrainInput.Wait.
 	DrainWait planner.Wait
 	// OverBudget is true if the pass has let the repair start although the budget is spent.

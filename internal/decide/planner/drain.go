@@ -121,6 +121,9 @@ func (d *DrainInput) applyDrainTimeout(m *nextAction) {
 	}
 	m.requeueAfter = min(m.requeueAfter, left)
 	if left > 0 {
+		if d.OnTimeout == nodewrightv1alpha1.OnTimeoutDelete && len(m.blocked) > 0 {
+			m.message += "; pods that remain after drainConfig.timeout are deleted"
+		}
 		return
 	}
 	m.phase = PhaseFailed

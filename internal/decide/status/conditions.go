@@ -250,7 +250,7 @@ func (v *builder) blocked() []Note {
 	if notes := v.dependencies(); len(notes) > 0 {
 		return notes
 	}
-	notes := v.groupNote(protected, planner.NonInterruptPodsRunning, "waiting for protected pods or their jobs to finish on ")()
+	notes := v.groupNote(protected, planner.NonInterruptPodsRunning, "protected pods or their jobs block the drain of ")()
 	for _, k := range v.counter.groups.sortedKeys(obstructed) {
 		notes = append(notes, Note{Reason: k.value, Message: v.details(v.counter.groups[k], func(n *Node) string { return n.Obstacle.Message })})
 	}

@@ -107,7 +107,7 @@ func TestConditions(t *testing.T) {
 			want: []string{haltedAdvice + "no existing node is failing"}},
 		{name: "protected pods, including on nodes that are not admitted", status: "in_progress",
 			nodes: []Node{node("a", planner.Working, held), node("b", planner.Idle, func(n *Node) { n.Protected = true }), node("d", planner.Complete, func(n *Node) { n.Protected = true })},
-			want:  []string{"Blocked NonInterruptPodsRunning: waiting for protected pods or their jobs to finish on a, b"}},
+			want:  []string{"Blocked NonInterruptPodsRunning: protected pods or their jobs block the drain of a, b"}},
 		{name: "plans that cannot be written", status: "blocked",
 			nodes: []Node{node("a", planner.Idle, obstacle(Unsealed, "there is no Secret x")), node("b", planner.Idle, obstacle(Unsealed, "there is no key"))},
 			want:  []string{"Blocked Unsealed: a: there is no Secret x; b: there is no key"}},

@@ -24,6 +24,7 @@ type DrainRules struct {
 	Eviction      eviction.Config
 	// invalid is why the selector cannot be parsed, or nil.
 	invalid error
+	limit   jobLimit
 }
 
 // NewDrainRules returns the rules for the drainConfig and the protected pods of a spec. Both may be nil.
@@ -37,7 +38,11 @@ func NewDrainRules(d *nodewrightv1alpha1.DrainConfig, protected *eviction.JobSel
 
 // MaintenanceDrainRules returns the rules for the drain of a Maintenance.
 func (s *Snapshot) MaintenanceDrainRules(m *fettlev1alpha1.Maintenance, in *maintenance.Input, namespace string) DrainRules {
-	rules := s.RulesFor(m, in.Permit.KeepsJobs != planner.Wait{})
+	keepsJobs := in.Permit.KeepsJobs != planner.Wait{}
+	rules := s.RulesFor(m, keepsJobs)
+	if keepsJobs && evictsAllJobs(m) {
+		rules.limit = keptForNow
+	}
 	rules.Eviction.Maintenance = maintenance.Eviction(m, in.Health, in.Now)
 	return rules.On(in.Health.Node, namespace)
 }
@@ -84,9 +89,20 @@ func (r DrainRules) Protects() bool {
 // Protected returns the pods that must finish before the drain.
 func (r DrainRules) Protected(pods []corev1.Pod) []eviction.Remaining {
 	pods = slices.DeleteFunc(slices.Clone(pods), func(pod corev1.Pod) bool { return r.Eviction.CannotProtect(&pod) })
-	protected := eviction.Protected(pods, r.ProtectedPods...)
-	for i := range protected {
-		protected[i].Message = cmp.Or(r.problem(), protected[i].Message)
+	var protected []eviction.Remaining
+	for i := range pods {
+		for _, job := range eviction.Protected(pods[i:i+1], r.ProtectedPods...) {
+			limit := r.limit
+			switch {
+			case pods[i].DeletionTimestamp != nil:
+				limit = jobLimit{eviction.WillBeEvicted, "waiting for termination"}
+			case eviction.RunsSlurmJobs(&pods[i]): // its PodDisruptionBudget keeps it
+				limit = jobLimit{}
+			}
+			job.Fate = limit.fate
+			job.Message = cmp.Or(r.problem(), limit.message, job.Message)
+			protected = append(protected, job)
+		}
 	}
 	return protected
 }

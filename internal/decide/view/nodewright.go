@@ -114,7 +114,7 @@ func Compile(s Source, previous *NodeWright) *NodeWright {
 		Disabled:        nodewrightv1alpha1.IsDisabled(nw.Annotations),
 		Deleting:        nw.DeletionTimestamp != nil,
 		Disruptive:      hasInterrupts(nw),
-		DrainRules:      NewDrainRules(nw.Spec.DrainConfig, ProtectedBy(nw, s.Protected)),
+		DrainRules:      RulesOf(nw, s.Protected),
 		PackagesHash:    hashPackages(nw),
 		ResetsBatches:   shouldResetBatches(nw, s.Policy),
 	}

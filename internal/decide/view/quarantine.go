@@ -52,6 +52,9 @@ func (s *Snapshot) QuarantineDrain(in *maintenance.Input, policy *fettlev1alpha1
 	case !in.Evaluated, in.OtherWork, !in.Cordoned, !maintenance.NeedsDrain(m):
 		d.Stop = "the drain waits for other work on the node"
 	}
+	if isDelayed := in.OtherWork || guard != (planner.Wait{}); isDelayed && d.limit.fate == eviction.WillBeEvicted {
+		d.limit.message = d.Stop
+	}
 	return d
 }
 
@@ -68,17 +71,35 @@ func (s *Snapshot) quarantineRules(in *maintenance.Input, spec *fettlev1alpha1.R
 	}
 	urgent := spec.UrgencyByClass && maintenance.RankOf(m) == planner.RankNow && slices.ContainsFunc(in.Health.Checks, isBroken)
 	evictsJobs := urgent && in.Now.Sub(m.Status.EndTime.Time) >= incidentDelay
+	rules := s.keepingJobs(spec.DrainConfig, spec.PodNonInterruptLabels)
 	if in.Permit.KeepsJobs == (planner.Wait{}) && (own != nil || evictsJobs) {
-		return NewDrainRules(spec.DrainConfig, own)
+		rules = NewDrainRules(spec.DrainConfig, own)
 	}
-	return s.keepingJobs(spec.DrainConfig, spec.PodNonInterruptLabels)
+	switch {
+	case !urgent, own.Protects():
+	case in.Permit.KeepsJobs != planner.Wait{}:
+		rules.limit = keptForNow
+	case own != nil, evictsJobs:
+		rules.limit = evictedNow
+	default:
+		rules.limit = evictedFrom(m.Status.EndTime.Add(incidentDelay))
+	}
+	return rules
 }
 
 // Classify describes the pods of the node, and reports whether any must be evicted now. plan is that of d.Eviction for them, and
 // last has what the last evictions have left.
 func (d QuarantineDrain) Classify(pods []corev1.Pod, plan eviction.Plan, last []eviction.Remaining) (_ *maintenance.Pods, evicts bool) {
 	protected := d.Protected(pods)
-	if len(protected) > 0 {
+	stays := func(job eviction.Remaining) bool { return job.Fate != eviction.WillBeEvicted }
+	switch {
+	case len(protected) == 0:
+	case d.limit.fate == eviction.WillBeEvicted && !slices.ContainsFunc(protected, stays):
+		d.Stop = cmp.Or(d.Stop, d.limit.message)
+		for i := range protected {
+			protected[i].Reason = eviction.NotEvicted
+		}
+	default:
 		d.Stop = cmp.Or(d.Stop, "evicted when the protected pods have ended")
 	}
 	others := slices.Clone(plan.Remaining)

@@ -11,12 +11,17 @@ import (
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/decide/maintenance"
 	"github.com/fettle-dev/fettle/internal/decide/planner"
+	"github.com/fettle-dev/fettle/internal/packages/stages"
 )
 
 // Reasons of downtime that work has planned.
 const (
 	reasonRebooting  = "Rebooting"
 	reasonRestarting = "RestartingServices"
+	// These replace the first two while the node runs.
+	reasonRebootPending = "RebootPending"
+	reasonRebooted      = "Rebooted"
+	reasonRestarted     = "ServicesRestarted"
 	// reasonInMaintenance covers the other steps of a Maintenance, such as a hold.
 	reasonInMaintenance = "DownForMaintenance"
 )
@@ -30,7 +35,8 @@ const (
 
 // Downtime is a time in which work may take a node down.
 type Downtime struct {
-	// Reason is Rebooting, RestartingServices or DownForMaintenance.
+	// Reason is Rebooting, RestartingServices or DownForMaintenance. For a node that runs, it can be RebootPending, Rebooted or
+	// ServicesRestarted.
 	Reason string `json:"reason"`
 	// Work names the NodeWright and its package, the Maintenance or the repair.
 	Work  string    `json:"work"`
@@ -40,8 +46,11 @@ type Downtime struct {
 }
 
 func (d *Downtime) String() string {
-	if d.Deadline.IsZero() {
+	switch {
+	case d.Deadline.IsZero():
 		return d.Work
+	case d.Reason == reasonRebooted, d.Reason == reasonRestarted:
+		return "running, and must pass its checks by " + timestamp(d.Deadline) + "; " + d.Work
 	}
 	return "due back by " + timestamp(d.Deadline) + "; " + d.Work
 }
@@ -57,6 +66,42 @@ type lastWork struct {
 	started time.Time
 	// waits is true for a repair that has not acted, and does not expect its node to be down.
 	waits bool
+	// progress is how far the reboot or the restart has come.
+	progress actionProgress
+}
+
+type actionProgress uint8
+
+const (
+	actionRuns actionProgress = iota
+	// actionDelayed means that the host has not started it, as when another program blocks shutdowns.
+	actionDelayed
+	actionDone
+	// actionOver means that its step has ended too.
+	actionOver
+)
+
+// readyLag is how long a node can still count as Ready after its shutdown has begun.
+const readyLag = time.Minute
+
+// downtimeOf returns the planned downtime with a reason that fits the state of the node, or nil if that is over.
+func (w *lastWork) downtimeOf(node *corev1.Node, now time.Time) *Downtime {
+	d := w.Downtime
+	ready := condition(node, string(corev1.NodeReady))
+	switch {
+	case ready == nil, ready.Status != corev1.ConditionTrue, d.Reason == reasonInMaintenance:
+	case w.progress == actionOver:
+		return nil
+	case d.Reason == reasonRestarting:
+		if w.progress == actionDone {
+			d.Reason = reasonRestarted
+		}
+	case w.progress == actionDone, ready.LastTransitionTime.After(d.Since):
+		d.Reason = reasonRebooted
+	case w.progress == actionDelayed, now.Sub(d.Since) > readyLag:
+		d.Reason = reasonRebootPending
+	}
+	return &d
 }
 
 // isOverdue reports whether the planned downtime has ended.
@@ -139,6 +184,13 @@ func (o *Objects) admittedWork(nodeWright string, planned *fettlev1alpha1.Planne
 	default:
 		return w
 	}
+	switch {
+	case interrupt == nil && interrupted.Stage == "interrupt": // the agent has not reported the request yet
+	case interrupt == nil, interrupt.State == nodewrightv1alpha1.State(stages.Complete):
+		w.progress = actionDone
+	case interrupt.Message != "":
+		w.progress = actionDelayed
+	}
 	w.Since = progress.Since.Time
 	if interrupted != nil && interrupted.Since.After(w.Since) {
 		w.Since = interrupted.Since.Time
@@ -206,6 +258,7 @@ func (o *Objects) workOf(m *fettlev1alpha1.Maintenance) lastWork {
 		w.Work += fmt.Sprintf(", step %s", a.Action)
 		w.Since = a.ActionTime.Time
 		w.Deadline = maintenance.Deadline(m, a, o.healthGate())
+		w.progress = progressOf(m, a)
 	}
 	awaitsStep := a == nil || a.EndTime != nil && a.Action != fettlev1alpha1.StepReboot
 	switch {
@@ -216,6 +269,18 @@ func (o *Objects) workOf(m *fettlev1alpha1.Maintenance) lastWork {
 		w.Downtime = Downtime{Reason: reasonInMaintenance, Work: "repair " + m.Name, Since: timeOf(m.Status.StartTime)}
 	}
 	return w
+}
+
+func progressOf(m *fettlev1alpha1.Maintenance, a *fettlev1alpha1.Attempt) actionProgress {
+	switch {
+	case a.EndTime != nil:
+		return actionOver
+	case a.VerifyTime != nil:
+		return actionDone
+	case m.Status.WaitingFor != nil:
+		return actionDelayed
+	}
+	return actionRuns
 }
 
 // expectsRunningNode reports whether a repair waits for jobs, or treats a fault with which a node keeps running.

@@ -53,6 +53,7 @@ func TestStatusHasOneEntryForOneCause(t *testing.T) {
 	const (
 		since         = "NotReady since 2026-01-01T11:59:30Z"
 		dead          = "node a (NodeStatusUnknown): " + since + ", from kubelet"
+		rebooted      = "node a (Rebooted): running, and must pass its checks by "
 		plannedReboot = "node a (Rebooting): due back by 2026-01-01T12:14:10Z; NodeWright w, package p"
 		faultyStandby = "deployment/standby (PodsNotReady): 0 of 1 pod ready"
 		newStandby    = "deployment/standby (Starting): 0 of 1 pod ready"
@@ -71,7 +72,16 @@ func TestStatusHasOneEntryForOneCause(t *testing.T) {
 	}{
 		"reboot, still Ready": {reboot, "", plannedReboot},
 		"reboot, unreachable": {with(reboot, off), "", plannedReboot},
-		"reboot, returning":   {with(reboot, texts{returned, podsUnready, `hosts: [{status: {health: {status: Unhealthy, reason: CNIConfigMissing}}}, {}]`}), "", plannedReboot},
+		"reboot, returning": {with(reboot, texts{returned, podsUnready, `hosts: [{status: {health: {status: Unhealthy, reason: CNIConfigMissing}}}, {}]`}), "",
+			rebooted + "2026-01-01T12:14:10Z; NodeWright w, package p"},
+		"reboot, inhibited": {with(reboot, texts{`hostWorks: [{status: {work: [{interrupt: {message: a backup blocks shutdowns}}]}}]`}), "",
+			strings.Replace(plannedReboot, "Rebooting", "RebootPending", 1)},
+		"reboot, Ready long after the request": {with(reboot, texts{`{now: "2026-01-01T12:05:00Z", leader: {spec: {renewTime: "2026-01-01T12:04:59.000000Z"}}}`}), "",
+			strings.Replace(plannedReboot, "Rebooting", "RebootPending", 1)},
+		"restart, not reported yet": {texts{admitted, applying, `hostWorks: [{status: {work: [{packages: [{stage: interrupt}]}]}}]`}, "",
+			"node a (RestartingServices): due back by 2026-01-01T12:14:10Z; NodeWright w, package p"},
+		"restart, done": {texts{admitted, applying, restarted}, "",
+			"node a (ServicesRestarted): running, and must pass its checks by 2026-01-01T12:14:10Z; NodeWright w, package p"},
 		"reboot, overdue": {with(reboot, longOff, texts{muchLater}),
 			"node a (RebootOverdue): " + since + ", after NodeWright w, package p; was due back by 2026-01-01T12:14:10Z (in the ticket list: 1 dead node)", ""},
 		"reboot, failed by the controller": {with(reboot, longOff, texts{muchLater, erroring, `nodeWrights: [{status: {conditions: [{}, {}, {type: NodesFailed}]}}]`}),
@@ -90,7 +100,8 @@ func TestStatusHasOneEntryForOneCause(t *testing.T) {
 
 		"requested reboot": {with(request, longOff), "", "node a (Rebooting): due back by 2026-01-01T12:29:00Z; Maintenance m, step reboot"},
 		"requested reboot, verifying": {with(request, texts{`maintenances: [{status: {attempts: [{verifyTime: "2026-01-01T11:59:55Z"}]}}]`}), "",
-			"node a (Rebooting): due back by 2026-01-01T12:09:55Z; Maintenance m, step reboot"},
+			rebooted + "2026-01-01T12:09:55Z; Maintenance m, step reboot"},
+		"requested reboot, over":           {with(request, texts{`maintenances: [{status: {attempts: [{endTime: "2026-01-01T11:59:55Z"}]}}]`}), "", ""},
 		"requested reboot, dead before it": {with(texts{requested, started}, longOff), "node a (DownDuringWork): " + since + ", after Maintenance m", ""},
 		"repair, overdue": {with(request, longOff, texts{asRepair, muchLater}),
 			"node a (RebootOverdue): " + since + ", after repair m, step reboot; was due back by 2026-01-01T12:29:00Z (in the ticket list: 1 dead node)", ""},

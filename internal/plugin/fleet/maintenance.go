@@ -74,6 +74,9 @@ type Maintenance struct {
 	Started  time.Time `json:"started,omitzero"`
 	Ended    time.Time `json:"ended,omitzero"`
 	Released time.Time `json:"released,omitzero"`
+
+	// overtaken is true if another repair is about to evict the jobs that this one waits for. Only ListMaintenances sets it.
+	overtaken bool
 }
 
 // SummarizeMaintenance returns the summary of a Maintenance.
@@ -194,6 +197,8 @@ func AttemptStarted(a *fettlev1alpha1.Attempt) bool {
 // AttemptState returns the result of an attempt, or how far it has come.
 func AttemptState(a *fettlev1alpha1.Attempt) string {
 	switch {
+	case a.Result == "" && a.ActionTime != nil && a.VerifyTime != nil:
+		return "done, verifying"
 	case AttemptStarted(a):
 		return cmp.Or(a.Result, "in progress")
 	case a.Result == "":
@@ -214,7 +219,7 @@ func (m *Maintenance) Quarantines() bool {
 
 // AwaitsJobs reports whether a repair with finishJobs waits for pods.
 func (m *Maintenance) AwaitsJobs() bool {
-	return m.FinishJobs && m.WaitingFor == planner.NonInterruptPodsRunning
+	return m.FinishJobs && m.WaitingFor == planner.NonInterruptPodsRunning && !m.overtaken
 }
 
 // NeedsApproval reports whether a repair waits for a person to approve it.
@@ -271,10 +276,15 @@ func (o *Objects) HistoryOf(node string) (history []*fettlev1alpha1.Maintenance)
 // the active, the waiting and the finished ones.
 func (o *Objects) ListMaintenances(finished bool) []Maintenance {
 	all := []Maintenance{}
+	evicting := map[string]bool{}
 	for i := range o.Maintenances {
-		if finished || IsOpen(&o.Maintenances[i]) {
-			all = append(all, SummarizeMaintenance(&o.Maintenances[i]))
+		if m := &o.Maintenances[i]; finished || IsOpen(m) {
+			all = append(all, SummarizeMaintenance(m))
+			evicting[m.Spec.NodeName] = evicting[m.Spec.NodeName] || view.EvictsNext(m)
 		}
+	}
+	for i := range all {
+		all[i].overtaken = evicting[all[i].Node]
 	}
 	rank := func(m *Maintenance) int {
 		return slices.Index([]bool{m.Open && !m.Ended.IsZero(), m.NeedsApproval(), m.Open && !m.Started.IsZero(), m.Open, true}, true)

@@ -90,7 +90,7 @@ func (o *Objects) summarizeNode(node *corev1.Node, host *fettlev1alpha1.Host, ho
 	n.dead = n.notReady && !o.deadSince(view.Health(node, host), history).IsZero()
 	atWork := n.Verdict == InMaintenance || interrupted && n.Verdict != Quarantined
 	if excused && atWork && (isDown || last.Reason != reasonInMaintenance) {
-		n.Downtime = &last.Downtime
+		n.Downtime = last.downtimeOf(node, o.Now)
 	}
 	n.Name, n.Labels, n.Cordoned = node.Name, node.Labels, node.Spec.Unschedulable
 	n.Rack = cmp.Or(racks.ByKey(node, o.RackKey()), racks.Of(node)) // the Policy is optional

@@ -298,7 +298,7 @@ func (o *Objects) draining(nodeWright string) (nodes []string) {
 // blockers returns the pods that block the drain of a node. It asks the controller's own rules, because the NodeWright's
 // condition names only the first nodes.
 func (o *Objects) blockers(nw *nodewrightv1alpha1.NodeWright, node string) (found []Blocker) {
-	rules := view.NewDrainRules(nw.Spec.DrainConfig, view.ProtectedBy(nw, o.jobSelector()))
+	rules := view.RulesOf(nw, o.jobSelector()).Among(o.HistoryOf(node))
 	for i := range o.DrainPods {
 		pod := &o.DrainPods[i]
 		if pod.Spec.NodeName != node {

@@ -10,6 +10,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/decide/capacity"
 	"github.com/fettle-dev/fettle/internal/decide/maintenance"
 	"github.com/fettle-dev/fettle/internal/decide/planner"
+	"github.com/fettle-dev/fettle/internal/decide/view"
 	"github.com/fettle-dev/fettle/internal/reasons"
 )
 
@@ -57,6 +58,9 @@ func (e *nodeExplainer) explainMaintenances() {
 func (e *nodeExplainer) actPassJobs(m *fettlev1alpha1.Maintenance) {
 	if e.summary.notReady {
 		e.offer(rankInspect, "See the protected pods, which cannot finish while the node is down", e.podsCommand())
+		return
+	}
+	if view.NextEviction(e.history) != nil {
 		return
 	}
 	if !maintenance.AwaitsProtectedPods(m) {

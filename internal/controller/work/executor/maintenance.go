@@ -216,6 +216,7 @@ func (r *nodeReconciler) maintenanceInput(ctx context.Context, record ledger.Mai
 	a := maintenance.Current(m)
 	if a == nil {
 		in.Wait = cmp.Or(in.Wait, maintenance.QuarantineWait(m, r.o.Ledger.HistoryOf(r.node.Name))) // the node may have become safe to switch off since the pass
+		in.Evicter = view.NextEviction(r.o.Ledger.HistoryOf(r.node.Name))
 		var changes time.Time
 		in.Frozen, changes = r.snapshot.Calendar.Frozen(r.node.Labels, r.now)
 		r.requeueAfter(changes.Sub(r.now))

@@ -61,12 +61,15 @@ func (r *nodeReconciler) reportAwaited(pods []corev1.Pod, remaining []eviction.R
 		pod := &pods[i]
 		at := slices.IndexFunc(remaining, func(left eviction.Remaining) bool { return left.UID == pod.UID })
 		leaves := pod.DeletionTimestamp != nil || slices.ContainsFunc(crashed, func(h gpupods.Hit) bool { return h.Pod == pod })
-		if at < 0 || leaves || !remaining[at].Blocks() {
+		if at < 0 || leaves || !remaining[at].Blocks() || remaining[at].Fate == eviction.WillBeEvicted {
 			continue
 		}
 		note := fmt.Sprintf("Fettle waits for pod %s to leave node %s for %s", pod.Name, pod.Spec.NodeName, cause)
-		if remaining[at].Reason != eviction.NonInterruptPodsRunning {
-			note += "; " + remaining[at].Message
+		switch left := remaining[at]; {
+		case left.Fate == eviction.MayBeEvicted:
+			note = fmt.Sprintf("pod %s must leave node %s for %s; %s", pod.Name, pod.Spec.NodeName, cause, left.Message)
+		case left.Reason != eviction.NonInterruptPodsRunning:
+			note += "; " + left.Message
 		}
 		event := podEvent(pod, corev1.EventTypeNormal, maintenance.EventPodAwaited, "Wait", note)
 		event.OnceFor += cause
@@ -83,5 +86,6 @@ func (r *nodeReconciler) reportJobsBeforeAdmission(ctx context.Context, in maint
 	if err != nil {
 		return // only events are lost
 	}
-	r.reportAwaited(pods, r.snapshot.MaintenanceDrainRules(m, &in, r.o.Namespace).Protected(pods), maintenance.EvictionCause(m))
+	rules := r.snapshot.MaintenanceDrainRules(m, &in, r.o.Namespace).Among(r.o.Ledger.HistoryOf(r.node.Name))
+	r.reportAwaited(pods, rules.Protected(pods), maintenance.EvictionCause(m))
 }

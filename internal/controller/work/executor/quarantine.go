@@ -52,7 +52,8 @@ func (r *nodeReconciler) quarantineInput(ctx context.Context, in maintenance.Inp
 	if policy != nil && !maintenance.ReleasePending(m) {
 		in.Stop = cmp.Or(in.Stop, maintenance.PausedBy(policy))
 	}
-	rules := r.snapshot.QuarantineDrain(&in, policy, r.yieldReason(planner.Work{Kind: maintenance.KindOf(m)}), r.o.Namespace)
+	rules := r.quarantineDrain(in, policy)
+	rules.DrainRules = r.besideQuarantines(ctx, in, rules.Among(history))
 	r.requeueAfter(rules.Changes.Sub(r.now))
 	r.requeueAfter(planner.ResyncInterval)
 	if watched, unchanged := r.watchQuarantine(ctx, in, rules); unchanged {
@@ -66,6 +67,24 @@ func (r *nodeReconciler) quarantineInput(ctx context.Context, in maintenance.Inp
 	r.executor.admissions.update(r.node.Name, quarantineWork, func(s *admissionState) { s.host = digestOf(live) })
 	r.requeueAfter(evictionRetry)
 	return in
+}
+
+func (r *nodeReconciler) quarantineDrain(in maintenance.Input, policy *fettlev1alpha1.RepairPolicy) view.QuarantineDrain {
+	return r.snapshot.QuarantineDrain(&in, policy, r.yieldReason(planner.Work{Kind: maintenance.KindOf(in.Maintenance)}), r.o.Namespace)
+}
+
+// besideQuarantines returns the rules of a quarantine together with what the node's other quarantines do to its jobs.
+func (r *nodeReconciler) besideQuarantines(ctx context.Context, in maintenance.Input, rules view.DrainRules) view.DrainRules {
+	for _, record := range r.o.Ledger.MaintenancesOn(r.node.Name) {
+		if m := record.Object; m.UID != in.Maintenance.UID && m.Quarantines() && m.Status.NodeUID == r.node.UID {
+			other := in
+			other.Maintenance = m
+			other.Evaluated = record.Evaluated
+			other.Permit = record.Permit
+			rules = rules.Beside(r.quarantineDrain(other, r.policyOf(ctx, m)))
+		}
+	}
+	return rules
 }
 
 // hostDigest is what a quarantine needs from one version of a Host, and the cache lacks.
