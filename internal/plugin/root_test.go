@@ -4,11 +4,13 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
 	"github.com/spf13/cobra"
 
+	"github.com/fettle-dev/fettle/internal/plugin/roles"
 	"github.com/fettle-dev/fettle/internal/plugin/session"
 )
 
@@ -124,4 +126,17 @@ func TestEveryCommandHasAnExampleThatParses(t *testing.T) {
 		}
 	}
 	visit(newRoot())
+}
+
+func TestEveryCommandHasARole(t *testing.T) {
+	var visit func(*cobra.Command, []string)
+	visit = func(cmd *cobra.Command, words []string) {
+		if _, known := roles.OfPlugin(words...); !known && !cmd.HasSubCommands() {
+			t.Errorf("package roles lacks the command %v", words)
+		}
+		for _, child := range cmd.Commands() {
+			visit(child, slices.Concat(words, []string{child.Name()}))
+		}
+	}
+	visit(New(session.New(session.DefaultProgram, strings.NewReader(""), nil, nil)), nil)
 }

@@ -20,6 +20,7 @@ func TestLayout(t *testing.T) {
 		"wide characters":           {terminal.Fit("名前\ta\nb\tc", 30), "名前  a\nb     c"},
 		"a command within a text":   {terminal.Wrap("", "if it is intended, run: nodeagent inventory accept; or wait", 35), "if it is intended, run:\nnodeagent inventory accept; or wait"},
 		"a long command in a text":  {terminal.Wrap("", "run: kubectl fettle repairs resume default", 32), "run:\nkubectl fettle repairs resume \\\n  default"},
+		"a comment after a command": {terminal.Wrap("", "run: kubectl uncordon a # needs the role fettle-operator", 32), "run: kubectl uncordon a # needs\nthe role fettle-operator"},
 		"a comment stays a comment": {terminal.Command("  ", "# in the Helm values, set repairPolicy.spec", 30), "  # in the Helm values, set\n  # repairPolicy.spec"},
 	} {
 		if tc.got != tc.want {

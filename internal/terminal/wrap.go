@@ -74,7 +74,7 @@ func firstPhrase(line string) (phrase string, isCommand bool) {
 	for !strings.ContainsAny(phrase[len(phrase)-1:], ",;.:)`") {
 		gap, rest := cutSpaces(line[len(phrase):])
 		word, complete := firstArgument(rest)
-		startsProse := strings.HasPrefix(word, "(") || slices.Contains(proseWords, word)
+		startsProse := strings.HasPrefix(word, "(") || word == "#" || slices.Contains(proseWords, word)
 		if word == "" || !complete || startsProse {
 			break
 		}

@@ -4,6 +4,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/fettle-dev/fettle/internal/plugin/roles"
 )
 
 // Hints writes commands for the user to copy into a POSIX shell.
@@ -14,10 +16,18 @@ type Hints struct {
 	Flags []string
 	// Namespace is the value of -n, if the user gave it.
 	Namespace string
+	// Lacks reports whether the reader lacks a permission. A command that needs it ends with a comment that names the role. If
+	// Lacks is nil, no command has one.
+	Lacks func(roles.Need) bool
 }
 
 // Plugin returns a command of the plugin.
 func (h Hints) Plugin(args ...string) string {
+	need, _ := roles.OfPlugin(args...)
+	return h.withRole(need.In(h.Namespace), h.pluginLine(args...))
+}
+
+func (h Hints) pluginLine(args ...string) string {
 	args = slices.Concat(args, h.Flags)
 	if h.Namespace != "" {
 		args = append(args, "--namespace="+h.Namespace)
@@ -27,7 +37,29 @@ func (h Hints) Plugin(args ...string) string {
 
 // Kubectl returns a command of kubectl.
 func (h Hints) Kubectl(args ...string) string {
-	return shellLine("kubectl", slices.Concat(h.Flags, args))
+	need, _ := roles.OfKubectl(args...)
+	return h.withRole(need, shellLine("kubectl", slices.Concat(h.Flags, args)))
+}
+
+// withRole adds the role to a command line, unless the reader may run it.
+func (h Hints) withRole(need roles.Need, line string) string {
+	if need.Role == "" || h.Lacks == nil || !h.Lacks(need) {
+		return line
+	}
+	return need.Note(line)
+}
+
+// forTechnician returns the hints for a ticket. A technician reads it, whoever has printed it.
+func (h Hints) forTechnician() Hints {
+	if lacks := h.Lacks; lacks != nil {
+		h.Lacks = func(need roles.Need) bool { return need.Role != roles.Technician || lacks(need) }
+	}
+	return h
+}
+
+// ReleaseFaults returns the command that ends the remembered faults of a node without a quarantine.
+func (h Hints) ReleaseFaults(args ...string) string {
+	return h.withRole(roles.ReleaseFaults, h.pluginLine(append([]string{"release"}, args...)...))
 }
 
 var shellSafe = regexp.MustCompile(`^[-A-Za-z0-9_./:=,@%+]+$`)

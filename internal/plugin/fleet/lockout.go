@@ -6,6 +6,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/plugin/roles"
 )
 
 // reasonAccountRecreated means that an agent that runs as a unit has a token of an earlier ServiceAccount.
@@ -62,5 +63,7 @@ func (o *Objects) reportedSince(node string, host *fettlev1alpha1.Host, since ti
 
 // rejoin returns the command that replaces the kubeconfig of an agent that runs as a unit.
 func (h Hints) rejoin(node string) string {
-	return h.Plugin("join", node) + " | " + shellLine("ssh", []string{node, "sudo", "install", "-m", "0600", "/dev/stdin", "/etc/fettle/kubeconfig"})
+	need, _ := roles.OfPlugin("join")
+	install := shellLine("ssh", []string{node, "sudo", "install", "-m", "0600", "/dev/stdin", "/etc/fettle/kubeconfig"})
+	return h.withRole(need.In(h.Namespace), h.pluginLine("join", node)+" | "+install)
 }

@@ -241,8 +241,8 @@ func (o *Objects) Ticket(node, only string, hints Hints) Ticket {
 		} else if faults := o.lastingFaults(health, history); len(faults) > 0 && only == "" {
 			t.addLasting(faults, health)
 		}
-		o.addHandover(&t, health.Node, history, hints)
-		t.addFaultCommands(health, history, hints)
+		o.addHandover(&t, health.Node, history, hints.forTechnician())
+		t.addFaultCommands(health, history, hints.forTechnician())
 		t.addSilenced(health.Host)
 	}
 	var until time.Time
@@ -400,7 +400,7 @@ func (o *Objects) addHandover(t *Ticket, node *corev1.Node, history []*fettlev1a
 		return
 	}
 	if len(hoststatus.Faults(o.healthOf(node.Name).Host, func(f fettlev1alpha1.HostFault) bool { return f.Remembered })) > 0 {
-		t.ReturnCommand = hints.Plugin("release", node.Name, "--wait")
+		t.ReturnCommand = cmp.Or(t.ReturnCommand, hints.ReleaseFaults(node.Name, "--wait"))
 	}
 	reason := "--reason=" + t.Faults[0].Reason
 	inIncident := slices.ContainsFunc(quarantines, isUntriedInIncident)

@@ -79,7 +79,7 @@ func (o *Objects) rackTicket(rack *ticket.Rack, hints Hints) *RackTicket {
 		r.ReturnCommand = hints.Plugin(slices.Concat([]string{"release"}, kept, []string{"--wait"})...)
 	}
 	if len(undrained) > 0 {
-		r.DrainCommand = hints.Plugin(slices.Concat([]string{"hold"}, undrained, []string{"--reason=" + rack.Reasons[0], "--wait"})...)
+		r.DrainCommand = hints.forTechnician().Plugin(slices.Concat([]string{"hold"}, undrained, []string{"--reason=" + rack.Reasons[0], "--wait"})...)
 	}
 	for i := range o.Nodes {
 		if node := &o.Nodes[i]; racks.Of(node) == rack.Name && !slices.Contains(rack.Nodes, node.Name) {

@@ -6,6 +6,7 @@ import (
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/decide/maintenance"
+	"github.com/fettle-dev/fettle/internal/plugin/roles"
 	"github.com/fettle-dev/fettle/internal/reasons"
 	"github.com/fettle-dev/fettle/internal/reasons/builtin"
 	"github.com/fettle-dev/fettle/internal/text"
@@ -100,12 +101,14 @@ func (t *Ticket) addFaultCommands(health maintenance.Health, history []*fettlev1
 		return
 	}
 	where := "run in the agent's pod"
+	need := roles.AgentPod.In(hints.Namespace)
 	if runsAsUnit(health.Host) {
 		where = "run on the host"
+		need = roles.Need{}
 	}
 	for _, c := range health.Checks {
 		when, args := agentCommandFor(&c)
-		command := shellLine(string(reasons.Agent), args)
+		command := hints.withRole(need, shellLine(string(reasons.Agent), args))
 		known := slices.ContainsFunc(t.AgentCommands, func(a Action) bool { return a.Command == command })
 		if len(args) > 0 && builtin.StopsJobs(c) && !known {
 			t.AgentCommands = append(t.AgentCommands, Action{Purpose: text.Join(", ", "For "+c.Reason+": "+when, where), Command: command})

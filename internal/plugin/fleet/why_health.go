@@ -1,7 +1,6 @@
 package fleet
 
 import (
-	"cmp"
 	"slices"
 	"strings"
 
@@ -11,6 +10,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/decide/breaker"
 	"github.com/fettle-dev/fettle/internal/decide/hoststatus"
 	"github.com/fettle-dev/fettle/internal/decide/parts"
+	"github.com/fettle-dev/fettle/internal/plugin/roles"
 	"github.com/fettle-dev/fettle/internal/reasons"
 	"github.com/fettle-dev/fettle/internal/reasons/builtin"
 	"github.com/fettle-dev/fettle/internal/text"
@@ -128,7 +128,11 @@ func (e *nodeExplainer) agentCommand(args ...string) string {
 }
 
 func (e *nodeExplainer) offerAgentStatus() {
-	e.offer(rankInspect, "See the checks of the node", cmp.Or(e.agentCommand("status"), e.hints.Kubectl("get", "host", e.node.Name, "-o", "yaml")))
+	command, lacksRole := roles.CutNote(e.agentCommand("status"))
+	if command == "" || lacksRole != "" {
+		command = e.hints.Kubectl("get", "host", e.node.Name, "-o", "yaml")
+	}
+	e.offer(rankInspect, "See the checks of the node", command)
 }
 
 func (e *nodeExplainer) explainChecks() {
@@ -163,7 +167,7 @@ func (e *nodeExplainer) offerFaultRelease() {
 	if slices.ContainsFunc(remembered, isStillFound) {
 		when += " and a reboot"
 	}
-	e.offer(rankResume, when+", end the remembered faults", e.hints.Plugin("release", e.node.Name))
+	e.offer(rankResume, when+", end the remembered faults", e.hints.ReleaseFaults(e.node.Name))
 	e.offerOnHost(rankResume, when+", end the remembered faults on the host", "clear-faults")
 }
 

@@ -103,7 +103,7 @@ func (r *faultRelease) describe() string {
 // apply requests the end of the faults that the user has confirmed.
 func (r *faultRelease) apply(ctx context.Context, t *tracker, user string) error {
 	for _, node := range r.held {
-		t.s.Warnf("this ends only the hold of node %s, which also has a remembered fault; if that is repaired, also run: %s", node, t.s.Hints().Plugin("release", node))
+		t.s.Warnf("this ends only the hold of node %s, which also has a remembered fault; if that is repaired, also run: %s", node, t.s.Hints().ReleaseFaults(node))
 	}
 	for _, host := range r.hosts {
 		if patch := hoststatus.ReleasePatchWith(host, fleet.FaultReleaseNames(host, user)); patch != nil {

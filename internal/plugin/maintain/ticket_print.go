@@ -11,6 +11,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/decide/maintenance"
 	"github.com/fettle-dev/fettle/internal/decide/parts"
 	"github.com/fettle-dev/fettle/internal/plugin/fleet"
+	"github.com/fettle-dev/fettle/internal/plugin/roles"
 	"github.com/fettle-dev/fettle/internal/plugin/session"
 	"github.com/fettle-dev/fettle/internal/reasons"
 	"github.com/fettle-dev/fettle/internal/text"
@@ -310,7 +311,11 @@ func (p ticketPrinter) printSteps(steps []fleet.NextStep) {
 	for _, step := range steps {
 		p.heading(step.Purpose)
 		for _, line := range step.Commands {
-			fmt.Fprintln(p.s.Out, " ", session.OneLine(line))
+			command, note := roles.CutNote(session.OneLine(line))
+			fmt.Fprintln(p.s.Out, " ", command)
+			if note != "" {
+				fmt.Fprintln(p.s.Out, " ", note)
+			}
 		}
 	}
 }

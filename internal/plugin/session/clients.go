@@ -34,6 +34,7 @@ func (s *Session) RESTConfig() (*rest.Config, error) {
 	if err != nil {
 		return nil, err
 	}
+	s.usesCluster.Store(true)
 	return rest.CopyConfig(config), nil
 }
 

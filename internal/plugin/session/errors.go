@@ -129,15 +129,15 @@ func (s *Session) explainNotFound(ctx context.Context, err error, details *metav
 	}
 	switch details.Kind {
 	case "nodes":
-		return fmt.Sprintf("node %q does not exist; list the nodes with: %s hosts", details.Name, s.Program)
+		return fmt.Sprintf("node %q does not exist; list the nodes with: %s", details.Name, s.Hints().Plugin("hosts"))
 	case "nodewrights":
-		return fmt.Sprintf("NodeWright %q does not exist; list the NodeWrights with: %s rollout status", details.Name, s.Program)
+		return fmt.Sprintf("NodeWright %q does not exist; list the NodeWrights with: %s", details.Name, s.Hints().Plugin("rollout", "status"))
 	case "maintenances":
-		return fmt.Sprintf("Maintenance %q does not exist; list the Maintenances with: %s repairs list", details.Name, s.Program)
+		return fmt.Sprintf("Maintenance %q does not exist; list the Maintenances with: %s", details.Name, s.Hints().Plugin("repairs", "list"))
 	case "silences":
-		return fmt.Sprintf("Silence %q does not exist; list the Silences with: %s silence list", details.Name, s.Program)
+		return fmt.Sprintf("Silence %q does not exist; list the Silences with: %s", details.Name, s.Hints().Plugin("silence", "list"))
 	case "repairpolicies":
-		return fmt.Sprintf("RepairPolicy %q does not exist; list the RepairPolicies with: %s repairs list", details.Name, s.Program)
+		return fmt.Sprintf("RepairPolicy %q does not exist; list the RepairPolicies with: %s", details.Name, s.Hints().Plugin("repairs", "list"))
 	}
 	return OneLine(err.Error())
 }

@@ -12,6 +12,7 @@ import (
 
 	"sigs.k8s.io/yaml"
 
+	"github.com/fettle-dev/fettle/internal/plugin/roles"
 	"github.com/fettle-dev/fettle/internal/terminal"
 	"github.com/fettle-dev/fettle/internal/text"
 )
@@ -110,12 +111,17 @@ func endOfTitle(wrapped, title string) int {
 	return len(wrapped)
 }
 
-// PrintCommand writes an indented shell command to Out, within the terminal's width and ready to paste.
+// PrintCommand writes an indented shell command to Out, within the terminal's width and ready to paste. A comment that
+// names a role gets its own line, because not every shell accepts one after a command.
 func (s *Session) PrintCommand(style Style, command string) {
 	const indent = "    "
+	command, note := roles.CutNote(command)
 	fmt.Fprint(s.Out, indent)
 	s.Paint(style, terminal.Command(indent, OneLine(command), terminal.Width(s.Out))[len(indent):])
 	fmt.Fprintln(s.Out)
+	if note != "" {
+		fmt.Fprintln(s.Out, terminal.Command(indent, OneLine(note), terminal.Width(s.Out)))
+	}
 }
 
 // printNotice writes a warning or an error to ErrOut, within the terminal's width.

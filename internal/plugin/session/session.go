@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
@@ -57,6 +58,9 @@ type Session struct {
 
 	flags  *genericclioptions.ConfigFlags
 	config func() (*rest.Config, error)
+	// usesCluster is true once the command has a client.
+	usesCluster atomic.Bool
+	access      access
 	// inTerminal is true if In is a terminal, which echoes the answer to a question.
 	inTerminal bool
 	answers    *bufio.Reader
@@ -141,9 +145,12 @@ func (s *Session) WarnAboutNamespace() {
 	}
 }
 
-// Hints returns the writer of commands for the user to run next.
+// Hints returns the writer of commands for the user to run next. In output for programs, they have no comments.
 func (s *Session) Hints() fleet.Hints {
 	hints := fleet.Hints{Program: s.Program, Namespace: *s.flags.Namespace}
+	if !s.Structured() {
+		hints.Lacks = s.lacks
+	}
 	for _, flag := range []struct{ name, value string }{
 		{"kubeconfig", *s.flags.KubeConfig}, {"context", *s.flags.Context}, {"cluster", *s.flags.ClusterName}, {"server", *s.flags.APIServer},
 	} {

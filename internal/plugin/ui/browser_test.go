@@ -267,3 +267,14 @@ func TestSmallFleetLeavesThePageToThePanels(t *testing.T) {
 	equal(t, "the panels are side by side", browser.Eval[bool](p, `attention.offsetTop === rollouts.offsetTop`), true)
 	equal(t, "the rollout is on the screen", browser.Eval[bool](p, `rollouts.getBoundingClientRect().bottom <= innerHeight`), true)
 }
+
+func TestCopiedCommandHasNoNoteOfItsRole(t *testing.T) {
+	p := openFleet(t, busyDay())
+	p.AwaitText("body", "needs the role fettle-")
+	browser.Eval[bool](p, `navigator.clipboard.writeText = async (text) => { window.copied = text; },
+		document.querySelector('.command small + button').click(), true`)
+	p.AwaitText("#toast", "Copied")
+	if copied := browser.Eval[string](p, `copied`); !strings.HasPrefix(copied, "kubectl ") || strings.Contains(copied, "role") {
+		t.Errorf("copied %q", copied)
+	}
+}

@@ -16,6 +16,7 @@ import (
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/plugin/fleet"
+	"github.com/fettle-dev/fettle/internal/plugin/roles"
 )
 
 const (
@@ -23,7 +24,9 @@ const (
 	testToken = "SECRET"
 )
 
-var testHints = fleet.Hints{Program: "kubectl fettle", Flags: []string{"--context=simulated"}}
+var testHints = fleet.Hints{Program: "kubectl fettle", Flags: []string{"--context=simulated"}, Lacks: func(need roles.Need) bool {
+	return need.Role != roles.Technician && need.Role != roles.Viewer
+}}
 
 // simulation builds the objects of a cluster. Nodes are numbered from 0.
 type simulation struct {

@@ -44,7 +44,7 @@ func (s *snapshot) repairs(status *fleet.Status) (view repairs) {
 	for _, p := range status.RepairPolicies {
 		policy := repairPolicy{RepairPolicy: p, Counts: p.Counts()}
 		if p.State == repair.Halted {
-			policy.Actions = []fleet.Action{{Purpose: "When the cause is known, the role fettle-on-call can resume the policy", Command: s.hints.Plugin("repairs", "resume", p.Name)}}
+			policy.Actions = []fleet.Action{{Purpose: "When you know why the repairs failed, resume the policy", Command: s.hints.Plugin("repairs", "resume", p.Name)}}
 		}
 		view.Policies = append(view.Policies, policy)
 	}

@@ -22,7 +22,7 @@ func (s *snapshot) silences(all []fleet.Silence) (shown []silence) {
 		one := &all[i]
 		shown = append(shown, silence{
 			Name: one.Name, Fault: one.Fault(), Node: one.NodeName, Target: one.Target(), Message: "Silenced " + one.Terms(), Reach: "Matches " + one.Reach(),
-			Actions: []fleet.Action{{Purpose: "The role fettle-on-call can let the fault count again", Command: s.hints.Plugin("silence", "end", one.Name)}},
+			Actions: []fleet.Action{{Purpose: "Let the fault count again", Command: s.hints.Plugin("silence", "end", one.Name)}},
 		})
 	}
 	return shown

@@ -202,7 +202,7 @@ document.addEventListener('click', ({ target }) => {
   if (!button) return;
   const data = button.dataset;
   if (button.id === 'theme') setTheme(themes[(themes.indexOf(document.documentElement.dataset.theme) + 1) % themes.length]);
-  else if ('copy' in data) copy(button.previousSibling);
+  else if ('copy' in data) copy(button.parentNode.firstChild);
   else if ('close' in data) closeNode();
   else if ('print' in data) print();
   else if ('table' in data) changePage({ table: view.table ? '' : 'days' });

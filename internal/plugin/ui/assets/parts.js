@@ -61,11 +61,13 @@ export function age(time) {
 // utc returns a time for a text that is read later or elsewhere.
 export const utc = (time) => (time ? `${new Date(time).toISOString().slice(0, 16).replace('T', ' ')} UTC` : '');
 
-// command returns a command line with a button that copies it.
+// command returns a command line with a button that copies it, without the comment that names a role.
 export function command(line) {
+  const [, text = line, role] = /^(.*) # (needs the role [^']*)$/.exec(line) ?? [];
   return line && h('div', { class: 'command', 'data-key': line },
-    h('code', {}, words(line)),
-    h('button', { type: 'button', 'data-copy': '', 'aria-label': `Copy ${line}` }, 'Copy'));
+    h('code', {}, words(text)),
+    role && h('small', {}, role),
+    h('button', { type: 'button', 'data-copy': '', 'aria-label': `Copy ${text}` }, 'Copy'));
 }
 
 export const actions = (list) => (list ?? []).map((action) => h('div', { class: 'action', 'data-key': action.command ?? action.purpose },
