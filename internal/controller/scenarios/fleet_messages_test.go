@@ -56,6 +56,8 @@ func TestNoMessageWaitsForAJobThatIsAboutToBeEvicted(t *testing.T) {
 		"a queued repair":                    {nil, queued},
 		"a quarantine after a quarantine":    {fan, fatal},
 		"a quarantine after a mild repair":   {remap, fatal},
+		"a quarantine after a request":       {func(g *gpuFleet) { g.request(g.Name(0), reboot) }, fatal},
+		"a quarantine after a rollout":       {func(g *gpuFleet) { g.rollOutDriver("1.0.0"); g.after(2 * time.Hour) }, fatal},
 		"a queued repair after a quarantine": {fan, queued},
 		"a queued repair after a mild one":   {remap, queued},
 		"a queued repair after a request":    {func(g *gpuFleet) { g.request(g.Name(0), reboot) }, queued},
@@ -85,18 +87,6 @@ func TestNoMessageWaitsForAJobThatIsAboutToBeEvicted(t *testing.T) {
 			g.after(0, g.jobHas("training-0", events, maintenance.EventPodAwaited))
 		})
 	}
-}
-
-func TestQuarantineAnnouncesNoEvictionThatOtherWorkDelays(t *testing.T) {
-	t.Parallel()
-	tier.Integration(t)
-	fleetSetup{gpuNodes: 8}.runAs(t, "a request", func(g *gpuFleet) {
-		g.startJobs(0)
-		g.request(g.Name(0), reboot)
-		g.after(10 * time.Minute)
-		g.fail(fatalXid, 0)
-		g.after(20*time.Second, g.statusHas("waits for other work", "!is evicted at"))
-	})
 }
 
 func TestNodeThatHasReturnedIsNotRebooting(t *testing.T) {

@@ -65,6 +65,8 @@ type Input struct {
 
 	// OtherWork is true if a rollout or another Maintenance works on a quarantined node. Busy leaves out a hold, which runs nothing.
 	OtherWork, Busy bool
+	// WorkAwaitsJobs is true if that work does nothing until the node's jobs have ended.
+	WorkAwaitsJobs bool
 	// Superseded is the result of IsSuperseded.
 	Superseded bool
 	// Pods and Hardware describe a quarantined node. Each is nil if it is not known.

@@ -40,7 +40,7 @@ func NewDrainRules(d *nodewrightv1alpha1.DrainConfig, protected *eviction.JobSel
 func (s *Snapshot) MaintenanceDrainRules(m *fettlev1alpha1.Maintenance, in *maintenance.Input, namespace string) DrainRules {
 	keepsJobs := in.Permit.KeepsJobs != planner.Wait{}
 	rules := s.RulesFor(m, keepsJobs)
-	if keepsJobs && evictsAllJobs(m) {
+	if keepsJobs && EvictsAllJobs(m) {
 		rules.limit = keptForNow
 	}
 	rules.Eviction.Maintenance = maintenance.Eviction(m, in.Health, in.Now)

@@ -68,13 +68,13 @@ func EvictsNext(m *fettlev1alpha1.Maintenance) bool {
 	if w == nil || m.Finished() || maintenance.IsCancelled(m) || !slices.Contains(beforeEviction, planner.Reason(w.Reason)) {
 		return false
 	}
-	return evictsAllJobs(m) && maintenance.StartsWithDrain(m) && !maintenance.OnlyQuarantines(m)
+	return EvictsAllJobs(m) && maintenance.StartsWithDrain(m) && !maintenance.OnlyQuarantines(m)
 }
 
 // beforeEviction are the waits of a repair that no rule holds back.
 var beforeEviction = []planner.Reason{planner.MaxActive, planner.Draining}
 
-// evictsAllJobs reports whether a Maintenance is a repair that waits for no job, unless its permit keeps them.
-func evictsAllJobs(m *fettlev1alpha1.Maintenance) bool {
+// EvictsAllJobs reports whether a Maintenance is a repair that waits for no job, unless its permit keeps them.
+func EvictsAllJobs(m *fettlev1alpha1.Maintenance) bool {
 	return m.Spec.Repair != nil && maintenance.RankOf(m) == planner.RankNow && !eviction.OwnJobs(m.Spec.PodNonInterruptLabels).Protects()
 }

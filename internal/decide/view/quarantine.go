@@ -44,15 +44,17 @@ func (s *Snapshot) QuarantineDrain(in *maintenance.Input, policy *fettlev1alpha1
 	if end := m.Status.EndTime; end != nil {
 		d.Changes = end.Add(incidentDelay)
 	}
+	// Work that waits for jobs must not keep them on a broken node.
+	yields := in.OtherWork && (!in.WorkAwaitsJobs || d.limit.fate != eviction.WillBeEvicted)
 	switch {
 	case !drains:
 		d.Stop = "this quarantine evicts no pods"
 	case guard != planner.Wait{}:
 		d.Stop = guard.Message()
-	case !in.Evaluated, in.OtherWork, !in.Cordoned, !maintenance.NeedsDrain(m):
+	case !in.Evaluated, yields, !in.Cordoned, !maintenance.NeedsDrain(m):
 		d.Stop = "the drain waits for other work on the node"
 	}
-	if isDelayed := in.OtherWork || guard != (planner.Wait{}); isDelayed && d.limit.fate == eviction.WillBeEvicted {
+	if isDelayed := yields || guard != (planner.Wait{}); isDelayed && d.limit.fate == eviction.WillBeEvicted {
 		d.limit.message = d.Stop
 	}
 	return d

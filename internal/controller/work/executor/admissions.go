@@ -7,6 +7,7 @@ import (
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/decide/eviction"
 	"github.com/fettle-dev/fettle/internal/decide/planner"
+	"github.com/fettle-dev/fettle/internal/decide/view"
 )
 
 // admissionState is kept between reconciles for one admission and revision. Losing it only causes a delay.
@@ -30,8 +31,10 @@ type admissionState struct {
 	// notEvicted is the result of the last evictions from a quarantined node or a faulty GPU.
 	notEvicted []eviction.Remaining
 	// host is from the last live read for a quarantine.
-	host     hostDigest
-	gpuWatch gpuWatch
+	host hostDigest
+	// quarantine is the latest drain of a quarantine. Other work on the node reports what it does to the jobs.
+	quarantine view.QuarantineDrain
+	gpuWatch   gpuWatch
 }
 
 // recordDrainStep stores the result of a drain step.

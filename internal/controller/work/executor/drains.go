@@ -223,7 +223,7 @@ func (r *nodeReconciler) drainStep(ctx context.Context, w source, admission stri
 func (r *nodeReconciler) awaitedJobs(w source, pods []corev1.Pod, next planner.Step) *planner.DrainProgress {
 	var jobs []eviction.Remaining
 	if !next.Unprotected {
-		jobs = w.rules().On(r.node, r.o.Namespace).Among(r.o.Ledger.HistoryOf(r.node.Name)).Protected(pods)
+		jobs = r.besideOtherWork(w.rules().On(r.node, r.o.Namespace)).Protected(pods)
 	}
 	r.reportAwaited(pods, jobs, w.cause())
 	return progressOfDrain(eviction.Progress{Remaining: jobs})

@@ -86,6 +86,6 @@ func (r *nodeReconciler) reportJobsBeforeAdmission(ctx context.Context, in maint
 	if err != nil {
 		return // only events are lost
 	}
-	rules := r.snapshot.MaintenanceDrainRules(m, &in, r.o.Namespace).Among(r.o.Ledger.HistoryOf(r.node.Name))
+	rules := r.besideOtherWork(r.snapshot.MaintenanceDrainRules(m, &in, r.o.Namespace))
 	r.reportAwaited(pods, rules.Protected(pods), maintenance.EvictionCause(m))
 }

@@ -38,6 +38,8 @@ func (r *nodeReconciler) quarantineInput(ctx context.Context, in maintenance.Inp
 	in.Superseded = maintenance.IsSuperseded(m, history)
 	in.Busy = maintenance.HasOtherWork(m, slices.DeleteFunc(slices.Clone(history), maintenance.IsOnHold)) || r.isInRollout()
 	in.OtherWork = in.Busy || maintenance.HasOtherWork(m, history)
+	actsNow := maintenance.HasOtherWork(m, slices.DeleteFunc(slices.Clone(history), maintenance.AwaitsProtectedPods))
+	in.WorkAwaitsJobs = !actsNow && !r.isInRollout()
 	in.Stop = r.yieldReason(planner.Work{Kind: planner.UrgentRepair}) // no pass evaluates a finished Maintenance, and the node takes no pods
 	in.Cordoned = nodemeta.IsClosed(r.node)
 	in.Progress = view.ProgressOf(r.work, fettlev1alpha1.MaintenanceWork)
@@ -54,6 +56,7 @@ func (r *nodeReconciler) quarantineInput(ctx context.Context, in maintenance.Inp
 	}
 	rules := r.quarantineDrain(in, policy)
 	rules.DrainRules = r.besideQuarantines(ctx, in, rules.Among(history))
+	r.executor.admissions.update(r.node.Name, quarantineWork, func(s *admissionState) { s.quarantine = rules })
 	r.requeueAfter(rules.Changes.Sub(r.now))
 	r.requeueAfter(planner.ResyncInterval)
 	if watched, unchanged := r.watchQuarantine(ctx, in, rules); unchanged {
@@ -83,6 +86,16 @@ func (r *nodeReconciler) besideQuarantines(ctx context.Context, in maintenance.I
 			other.Permit = record.Permit
 			rules = rules.Beside(r.quarantineDrain(other, r.policyOf(ctx, m)))
 		}
+	}
+	return rules
+}
+
+// besideOtherWork returns the rules of a drain together with what the node's repairs and quarantines do to its jobs.
+func (r *nodeReconciler) besideOtherWork(rules view.DrainRules) view.DrainRules {
+	history := r.o.Ledger.HistoryOf(r.node.Name)
+	rules = rules.Among(history)
+	if slices.ContainsFunc(history, (*fettlev1alpha1.Maintenance).Quarantines) {
+		return rules.Beside(r.executor.admissions.get(r.node.Name, quarantineWork).quarantine)
 	}
 	return rules
 }
