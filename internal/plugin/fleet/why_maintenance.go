@@ -60,7 +60,9 @@ func (e *nodeExplainer) actPassJobs(m *fettlev1alpha1.Maintenance) {
 		e.offer(rankInspect, "See the protected pods, which cannot finish while the node is down", e.podsCommand())
 		return
 	}
-	isUrgentQuarantine := func(other *fettlev1alpha1.Maintenance) bool { return other != m && other.Quarantines() && view.EvictsAllJobs(other) }
+	isUrgentQuarantine := func(other *fettlev1alpha1.Maintenance) bool {
+		return other != m && other.Quarantines() && view.EvictsAllJobs(other)
+	}
 	if view.NextEviction(e.history) != nil || slices.ContainsFunc(e.history, isUrgentQuarantine) {
 		return
 	}

@@ -3,6 +3,7 @@ package session
 import (
 	"context"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	authorizationv1 "k8s.io/api/authorization/v1"
@@ -19,6 +20,9 @@ const (
 
 // access remembers which permissions the user has.
 type access struct {
+	// usesCluster is true once the command has a client.
+	usesCluster atomic.Bool
+
 	mu      sync.Mutex
 	allowed map[roles.Need]bool
 	failed  time.Time
@@ -27,13 +31,13 @@ type access struct {
 // lacks reports whether the API server denies the user a permission. It is false if that is unknown, and in a command that has not
 // used the cluster.
 func (s *Session) lacks(need roles.Need) bool {
-	a := &s.access
+	a := s.access
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if allowed, known := a.allowed[need]; known {
 		return !allowed
 	}
-	if !s.usesCluster.Load() || time.Since(a.failed) < reviewPause {
+	if !a.usesCluster.Load() || time.Since(a.failed) < reviewPause {
 		return false
 	}
 	allowed, err := s.review(need)

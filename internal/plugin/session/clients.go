@@ -34,7 +34,7 @@ func (s *Session) RESTConfig() (*rest.Config, error) {
 	if err != nil {
 		return nil, err
 	}
-	s.usesCluster.Store(true)
+	s.access.usesCluster.Store(true)
 	return rest.CopyConfig(config), nil
 }
 

@@ -11,7 +11,6 @@ import (
 	"slices"
 	"strings"
 	"sync"
-	"sync/atomic"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
@@ -58,9 +57,8 @@ type Session struct {
 
 	flags  *genericclioptions.ConfigFlags
 	config func() (*rest.Config, error)
-	// usesCluster is true once the command has a client.
-	usesCluster atomic.Bool
-	access      access
+	// access is shared with the session's copies, one of which draws each frame of a watch.
+	access *access
 	// inTerminal is true if In is a terminal, which echoes the answer to a question.
 	inTerminal bool
 	answers    *bufio.Reader
@@ -71,7 +69,7 @@ func New(program string, in io.Reader, out, errOut io.Writer) *Session {
 	s := &Session{
 		Program: program, In: in, Out: text.NewWriter(out), ErrOut: text.NewWriter(errOut), Output: Table,
 		Terminal: isTerminal(out) && enableSequences(out) && os.Getenv("TERM") != "dumb", inTerminal: isTerminal(in),
-		flags: genericclioptions.NewConfigFlags(true), answers: bufio.NewReader(in),
+		flags: genericclioptions.NewConfigFlags(true), access: &access{}, answers: bufio.NewReader(in),
 	}
 	s.Color = s.Terminal && os.Getenv("NO_COLOR") == ""
 	s.config = sync.OnceValues(s.loadConfig)
