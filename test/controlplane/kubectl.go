@@ -13,8 +13,11 @@ import (
 	apiextensions "k8s.io/apiextensions-apiserver/pkg/client/clientset/clientset/typed/apiextensions/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apimachinery/pkg/util/wait"
+	"k8s.io/client-go/discovery"
 	"k8s.io/client-go/kubernetes"
+	"k8s.io/client-go/restmapper"
 )
 
 // Kubectl runs the real kubectl as the admin and returns its standard output. The error includes its standard error. A
@@ -51,7 +54,8 @@ func (c *ControlPlane) Apply(ctx context.Context, paths ...string) error {
 	return nil
 }
 
-// AwaitCRD waits until a CRD is Established. `kubectl wait` fails instead of waiting while the CRD's conditions are still null.
+// AwaitCRD waits until a CRD is Established and clients can discover it. `kubectl wait` fails instead of waiting while the CRD's
+// conditions are still null.
 func (c *ControlPlane) AwaitCRD(ctx context.Context, name string) error {
 	clients, err := apiextensions.NewForConfig(c.config)
 	if err != nil {
@@ -59,12 +63,21 @@ func (c *ControlPlane) AwaitCRD(ctx context.Context, name string) error {
 	}
 	err = wait.PollUntilContextTimeout(ctx, 100*time.Millisecond, startLimit, true, func(ctx context.Context) (bool, error) {
 		crd, err := clients.CustomResourceDefinitions().Get(ctx, name, metav1.GetOptions{})
-		return err == nil && apihelpers.IsCRDConditionTrue(crd, apiextensionsv1.Established), err
+		return err == nil && apihelpers.IsCRDConditionTrue(crd, apiextensionsv1.Established) && isDiscoverable(discovery.NewDiscoveryClient(clients.RESTClient()), crd), err
 	})
 	if err != nil {
 		return fmt.Errorf("wait for the CRD %s: %w", name, err)
 	}
 	return nil
+}
+
+// isDiscoverable reports whether discovery lists a CRD, which it does some time after that is Established.
+func isDiscoverable(client discovery.DiscoveryInterface, crd *apiextensionsv1.CustomResourceDefinition) bool {
+	groups, err := restmapper.GetAPIGroupResources(client)
+	if err == nil {
+		_, err = restmapper.NewDiscoveryRESTMapper(groups).RESTMapping(schema.GroupKind{Group: crd.Spec.Group, Kind: crd.Spec.Names.Kind})
+	}
+	return err == nil
 }
 
 // awaitDefaultServiceAccount waits until the controller manager has created the default ServiceAccount, which pods

@@ -96,13 +96,13 @@ status:
     counts: {ok: 1, degraded: 1, fatal: 1, unknown: 1, notApplicable: 1}
     shortages: [{kind: GPUs, check: c, condition: A, present: 1, seenSinceBoot: 1, expected: 2}]
     checks:
-    - {check: c, condition: A, status: fatal, reason: R, class: Broken, message: m, subjects: [s], kernelLog: [l], since: "2024-01-01T00:00:00Z"}
+    - {check: c, condition: A, status: fatal, reason: R, class: Broken, message: m, subjects: [s], codes: {s: [Xid1]}, kernelLog: [l], since: "2024-01-01T00:00:00Z"}
   conditionTypes: [example.com/A]
   draDriver: gpu.nvidia.com
   stoppedDRADriver: gpu.nvidia.com
   faults:
   - {check: c, reason: R, part: p, serial: s, class: Broken, start: "2024-01-01T00:00:00Z", end: "2024-01-01T00:00:00Z", endedBy: Released,
-     repeats: 1, firstStart: "2024-01-01T00:00:00Z", remembered: true, releaseID: i, silenced: true, pods: [a/b]}
+     repeats: 1, firstStart: "2024-01-01T00:00:00Z", remembered: true, releaseID: i, silenced: true, codes: [Xid1], pods: [a/b]}
   workloads: [{workload: {kind: Job, namespace: a, name: b}, inferred: true, check: c, reason: R, part: p, start: "2024-01-01T00:00:00Z"}]
   faultsSince: "2024-01-01T00:00:00Z"
   hardware:
@@ -464,7 +464,7 @@ status:
   message: m
   nodeUID: u
   bootID: b
-  trigger: {bootID: b, policy: a, rule: a, check: a, condition: A, reason: R, message: m, subjects: [s], since: "2024-01-01T00:00:00Z"}
+  trigger: {bootID: b, policy: a, rule: a, check: a, condition: A, reason: R, message: m, subjects: [s], codes: {s: [Xid1]}, since: "2024-01-01T00:00:00Z"}
   startTime: "2024-01-01T00:00:00Z"
   endTime: "2024-01-01T00:00:00Z"
   releaseTime: "2024-01-01T00:00:00Z"
@@ -509,7 +509,7 @@ status:
     gpuDriver: d
     location: {clique: c, chassis: c, tray: "0", slot: "1"}
     system: {vendor: v, model: m, serial: s, biosVersion: b}
-    faults: &checks [{check: c, condition: A, status: fatal, reason: R, class: Broken, message: m, subjects: [s], kernelLog: [l], since: "2024-01-01T00:00:00Z"}]
+    faults: &checks [{check: c, condition: A, status: fatal, reason: R, class: Broken, message: m, subjects: [s], codes: {s: [Xid1]}, kernelLog: [l], since: "2024-01-01T00:00:00Z"}]
     otherChecks: *checks
     faultyParts: &parts [{kind: GPU, address: a, name: a, slot: "1", serial: s, uuid: u, state: Missing, model: m, partNumber: p, firmware: f}]
     otherParts: *parts

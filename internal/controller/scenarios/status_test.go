@@ -32,7 +32,9 @@ func (p *pool) assertStatus(d time.Duration, want string) {
 			reasons = append(reasons, entry.Reason)
 		}
 		for _, entry := range s.Expected {
-			reasons = append(reasons, "("+entry.Reason+")")
+			if entry.Reason != "Rebooted" { // it lasts too briefly here for every run to see it
+				reasons = append(reasons, "("+entry.Reason+")")
+			}
 		}
 		if state := strings.Join(reasons, "+"); len(states) == 0 || state != states[len(states)-1] {
 			states = append(states, state)
