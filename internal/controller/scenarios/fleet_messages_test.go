@@ -58,6 +58,7 @@ func TestNoMessageWaitsForAJobThatIsAboutToBeEvicted(t *testing.T) {
 		"a quarantine after a mild repair":   {remap, fatal},
 		"a quarantine after a request":       {func(g *gpuFleet) { g.request(g.Name(0), reboot) }, fatal},
 		"a quarantine after a rollout":       {func(g *gpuFleet) { g.rollOutDriver("1.0.0"); g.after(2 * time.Hour) }, fatal},
+		"a request after a quarantine":       {nil, func(g *gpuFleet) { fatal(g); g.after(5 * time.Second); g.request(g.Name(0), reboot) }},
 		"a queued repair after a quarantine": {fan, queued},
 		"a queued repair after a mild one":   {remap, queued},
 		"a queued repair after a request":    {func(g *gpuFleet) { g.request(g.Name(0), reboot) }, queued},

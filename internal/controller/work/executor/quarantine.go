@@ -54,9 +54,14 @@ func (r *nodeReconciler) quarantineInput(ctx context.Context, in maintenance.Inp
 	if policy != nil && !maintenance.ReleasePending(m) {
 		in.Stop = cmp.Or(in.Stop, maintenance.PausedBy(policy))
 	}
-	rules := r.quarantineDrain(in, policy)
-	rules.DrainRules = r.besideQuarantines(ctx, in, rules.Among(history))
-	r.executor.admissions.update(r.node.Name, quarantineWork, func(s *admissionState) { s.quarantine = rules })
+	rules := r.drainAmongOthers(ctx, in, policy, history)
+	announced := rules
+	if actsNow && !r.isInRollout() { // that work reads this when it starts to wait for jobs, and then delays nothing
+		awaiting := in
+		awaiting.WorkAwaitsJobs = true
+		announced = r.drainAmongOthers(ctx, awaiting, policy, history)
+	}
+	r.executor.admissions.update(r.node.Name, quarantineWork, func(s *admissionState) { s.quarantine = announced })
 	r.requeueAfter(rules.Changes.Sub(r.now))
 	r.requeueAfter(planner.ResyncInterval)
 	if watched, unchanged := r.watchQuarantine(ctx, in, rules); unchanged {
@@ -76,15 +81,17 @@ func (r *nodeReconciler) quarantineDrain(in maintenance.Input, policy *fettlev1a
 	return r.snapshot.QuarantineDrain(&in, policy, r.yieldReason(planner.Work{Kind: maintenance.KindOf(in.Maintenance)}), r.o.Namespace)
 }
 
-// besideQuarantines returns the rules of a quarantine together with what the node's other quarantines do to its jobs.
-func (r *nodeReconciler) besideQuarantines(ctx context.Context, in maintenance.Input, rules view.DrainRules) view.DrainRules {
+// drainAmongOthers returns the drain of a quarantine together with what the node's repairs and other quarantines do to its jobs.
+func (r *nodeReconciler) drainAmongOthers(ctx context.Context, in maintenance.Input, policy *fettlev1alpha1.RepairPolicy, history []*fettlev1alpha1.Maintenance) view.QuarantineDrain {
+	rules := r.quarantineDrain(in, policy)
+	rules.DrainRules = rules.Among(history)
 	for _, record := range r.o.Ledger.MaintenancesOn(r.node.Name) {
 		if m := record.Object; m.UID != in.Maintenance.UID && m.Quarantines() && m.Status.NodeUID == r.node.UID {
 			other := in
 			other.Maintenance = m
 			other.Evaluated = record.Evaluated
 			other.Permit = record.Permit
-			rules = rules.Beside(r.quarantineDrain(other, r.policyOf(ctx, m)))
+			rules.DrainRules = rules.Beside(r.quarantineDrain(other, r.policyOf(ctx, m)))
 		}
 	}
 	return rules
