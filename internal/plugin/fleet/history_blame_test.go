@@ -139,7 +139,7 @@ func TestPartsAndNodesThatFailMostOften(t *testing.T) {
 	if diff := cmp.Diff(want, got); diff != "" {
 		t.Errorf("parts (-want +got):\n%s", diff)
 	}
-	if got := describeTallies(r.RepeatOffenders); got != "7 a 0m" {
-		t.Errorf("got %q, want 7 failures, because two faults began together", got)
+	if got := describeTallies(r.RepeatOffenders); got != "6 a 0m" {
+		t.Errorf("got %q, want 6 failures, because two faults began together, and one was silenced", got)
 	}
 }

@@ -37,6 +37,8 @@ type episode struct {
 	// parts are the faulty parts. isEcho is true for a fault that only reports the failure of an earlier episode again.
 	parts  []faultyPart
 	isEcho bool
+	// silenced is true if a silence has ended the fault, or that of one of its parts.
+	silenced bool
 	// work names the NodeWright of a rollout. harmed is when that broke the node, or zero.
 	work   string
 	harmed time.Time
@@ -44,6 +46,9 @@ type episode struct {
 
 // span is a time in Unix seconds.
 type span struct{ from, to int64 }
+
+// isFalseAlarm reports whether a person has overruled a fault. Its time is lost, but the node has not failed.
+func (e *episode) isFalseAlarm() bool { return e.silenced && len(e.parts) == 0 }
 
 func (e *episode) seconds() (sum int64) {
 	for _, s := range e.shares {
@@ -145,6 +150,7 @@ func (e *episode) absorb(other *episode) {
 	e.shares = slices.Concat(e.shares, other.shares)
 	e.parts = slices.Concat(e.parts, other.parts)
 	e.lasts = e.lasts || other.lasts
+	e.silenced = e.silenced || other.silenced
 	e.ended = later(e.ended, other.ended)
 	e.harmed = later(e.harmed, other.harmed)
 	if other.repeats > e.repeats {
@@ -161,7 +167,7 @@ func markEchoes(episodes []episode) []episode {
 	var failure *episode
 	for i := range episodes {
 		e := &episodes[i]
-		if e.Cause != capacity.Fault {
+		if e.Cause != capacity.Fault || e.isFalseAlarm() {
 			continue
 		}
 		e.isEcho = failure != nil && !e.began.After(failure.ended) && e.began.Sub(failure.began) <= spread.SameTime
@@ -198,6 +204,7 @@ func (o *Objects) recordedEpisodes(from time.Time) (all []episode) {
 			}
 			if f.Class.StopsJobs() {
 				e.parts = recordedPart(host, f, e.repeats)
+				e.silenced = f.EndedBy == fettlev1alpha1.FaultSilenced
 				all = append(all, e)
 			}
 		}
@@ -250,6 +257,7 @@ func (o *Objects) maintenanceEpisodes() (all []episode) {
 		if m.Spec.Repair != nil {
 			e.began = m.CreationTimestamp.Time
 			e.parts = savedParts(m)
+			e.silenced = m.Status.ReleaseReason == fettlev1alpha1.ReleasedSilenced
 			if fault := maintenance.FaultOf(m); fault != nil && !fault.Since.IsZero() && fault.Since.Time.Before(e.began) {
 				e.began = fault.Since.Time
 			}

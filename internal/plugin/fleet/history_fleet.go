@@ -35,7 +35,7 @@ type Retrospective struct {
 	// BadRollouts has the nodes that each NodeWright has broken. Their faults and their time count as "rollout".
 	BadRollouts []Tally `json:"badRollouts"`
 	// FaultyNodes has the failures of each node, and RepeatOffenders those of the nodes with more than one. Faults that
-	// begin together are one failure.
+	// begin together are one failure, and one that a silence has ended is none.
 	FaultyNodes     []Tally `json:"faultyNodes"`
 	RepeatOffenders []Tally `json:"repeatOffenders"`
 	// Parts has the failures of each part, and PartModels those of all parts of a model.
@@ -84,9 +84,9 @@ func (o *Objects) Retrospective(from time.Time) Retrospective {
 // unnamedRollout stands for a NodeWright whose name no object has kept.
 const unnamedRollout = "(not recorded)"
 
-// tallyFailures tallies the faults of each node, and counts no echo.
+// tallyFailures tallies the faults of each node, and counts no echo or false alarm.
 func tallyFailures(faults []episode) []Tally {
-	faults = slices.Clone(faults)
+	faults = slices.DeleteFunc(slices.Clone(faults), func(e episode) bool { return e.isFalseAlarm() })
 	for i := range faults {
 		if faults[i].isEcho {
 			faults[i].count = 0
