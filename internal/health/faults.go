@@ -3,6 +3,7 @@ package health
 import (
 	"cmp"
 	"slices"
+	"strings"
 	"time"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
@@ -28,6 +29,7 @@ func (e *Engine) faultState(i int, condition string) CheckState {
 	switch cause, found := e.record.Cause(&e.checks[i], condition, state); {
 	case found:
 		state.Result = Result{Verdict: Fatal, Reason: cause.Reason, Message: cause.Message}
+	case state.IsSilenced():
 	case state.Verdict != NotApplicable:
 		state.Result = Result{Verdict: OK, Reason: ReasonOK}
 	}
@@ -35,7 +37,12 @@ func (e *Engine) faultState(i int, condition string) CheckState {
 }
 
 // describeNoFault does not list the checks, because some of them may fail for other reasons.
-func describeNoFault(_, _ []string) string { return "no check reports a fault of this kind" }
+func describeNoFault(_, silenced []string) string {
+	if len(silenced) > 0 {
+		return "no fault of this kind counts; silenced: " + strings.Join(silenced, ", ")
+	}
+	return "no check reports a fault of this kind"
+}
 
 // observation returns what check i contributes to the record, given the state that its tracker reports.
 func (e *Engine) observation(i int, state CheckState) Observation {

@@ -12,6 +12,14 @@ import (
 // silencedLinger is how long a silenced fault must be gone before its entry ends, so that one that flickers causes no writes.
 const silencedLinger = 10 * time.Minute
 
+// SilencedPrefix starts the message of a check whose faults are all silenced.
+const SilencedPrefix = "silenced: "
+
+// IsSilenced reports whether a check passes only because of silences.
+func (r Result) IsSilenced() bool {
+	return r.Verdict == OK && strings.HasPrefix(r.Message, SilencedPrefix)
+}
+
 // SetSilences replaces the silences that come from the cluster, and reports whether they have changed. Call EndSilenced next.
 func (r *Record) SetSilences(silences []fettlev1alpha1.SilencedFault) (changed bool) {
 	if slices.EqualFunc(r.silences, silences, fettlev1alpha1.SilencedFault.Equal) {
@@ -81,6 +89,7 @@ func (r *Record) split(c *Check, found Result, at time.Time) (counted Result, si
 	}
 	var kept []Result
 	var names []string
+	var counting, hiding []fettlev1alpha1.HostFault
 	for _, one := range found.All() {
 		var others []fettlev1alpha1.HostFault
 		for _, fault := range one.faults(c.Name) {
@@ -92,13 +101,15 @@ func (r *Record) split(c *Check, found Result, at time.Time) (counted Result, si
 			if hidden != nil {
 				silenced = append(silenced, one.only(*hidden))
 				names = append(names, hidden.Describe())
+				hiding = append(hiding, *hidden)
 			}
 		}
 		if len(others) > 0 {
 			kept = append(kept, one.only(others...))
+			counting = append(counting, others...)
 		}
 	}
-	note := "silenced: " + strings.Join(names, ", ")
+	note := SilencedPrefix + strings.Join(names, ", ")
 	switch {
 	case len(silenced) == 0:
 		return found, nil
@@ -106,9 +117,20 @@ func (r *Record) split(c *Check, found Result, at time.Time) (counted Result, si
 		return Result{Verdict: OK, Reason: found.Reason, Message: Normalise(note)}, silenced
 	}
 	counted = First(kept...)
-	counted.Message = Normalise(counted.Message + "; " + note)
+	counted.Message = Normalise(strings.Join(append(countingClauses(counted, counting, hiding), note), "; "))
 	counted.TimedOut = found.TimedOut
 	return counted, silenced
+}
+
+// countingClauses splits the message of a result, and leaves out what is only about silenced faults.
+func countingClauses(r Result, counting, silenced []fettlev1alpha1.HostFault) []string {
+	return slices.DeleteFunc(strings.Split(r.Message, "; "), func(clause string) bool {
+		hasCode := func(code string) bool { return strings.Contains(strings.ReplaceAll(clause, "Xid ", "Xid"), code) }
+		isNamed := func(f fettlev1alpha1.HostFault) bool {
+			return f.Reason == r.Reason && strings.Contains(clause, f.Part) && (len(f.Codes) == 0 || slices.ContainsFunc(f.Codes, hasCode))
+		}
+		return slices.ContainsFunc(silenced, isNamed) && !slices.ContainsFunc(counting, isNamed)
+	})
 }
 
 // Filter records the silenced faults of a run, and returns the result that counts.

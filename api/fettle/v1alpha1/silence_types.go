@@ -92,10 +92,15 @@ func (s SilencedFault) selectsPart(f HostFault) bool {
 	return s.Part == "" || isSerial || strings.EqualFold(part, f.Part) || strings.EqualFold(inSysfsForm(part), f.Part)
 }
 
-// printedAddress matches 1b:00.0, 00000000:1B:00.0 and (PCI:0000:1b:00), and the same with a colon after them.
+// printedAddress matches 1b:00.0, 00000000:1B:00.0 and (PCI:0000:1b:00), also after "GPU" and before a colon.
 var printedAddress = sync.OnceValue(func() *regexp.Regexp {
-	return regexp.MustCompile(`(?i)^\(?(?:PCI:)?(?:([0-9a-f]{4,8}):)?([0-9a-f]{2}:[0-9a-f]{2})(\.[0-7])?\)?:?$`)
+	return regexp.MustCompile(`(?i)^(?:GPU )?\(?(?:PCI:)?(?:([0-9a-f]{4,8}):)?([0-9a-f]{2}:[0-9a-f]{2})(\.[0-7])?\)?:?$`)
 })
+
+// NamesAddress reports whether the part is a PCI address.
+func (s SilencedFault) NamesAddress() bool {
+	return printedAddress().MatchString(strings.TrimSpace(s.Part))
+}
 
 // inSysfsForm returns a PCI address as checks name it. It returns other text unchanged.
 func inSysfsForm(text string) string {

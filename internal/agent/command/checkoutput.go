@@ -11,6 +11,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/health"
 	"github.com/fettle-dev/fettle/internal/host/kmsg"
 	"github.com/fettle-dev/fettle/internal/terminal"
+	"github.com/fettle-dev/fettle/internal/text"
 )
 
 // writerFor returns the report writer for an output format.
@@ -93,7 +94,13 @@ func (p checkReport) summary() string {
 	if len(parts) == 0 {
 		parts = []string{"no checks"}
 	}
-	return strings.ToLower(p.Status) + ": " + strings.Join(parts, ", ")
+	var silenced []string
+	for _, c := range p.Checks {
+		if strings.HasPrefix(c.Message, health.SilencedPrefix) {
+			silenced = append(silenced, c.Reason)
+		}
+	}
+	return strings.ToLower(p.Status) + ": " + strings.Join(parts, ", ") + text.Prefixed("; "+health.SilencedPrefix, strings.Join(silenced, ", "))
 }
 
 func describeNotUnderstood(s kmsg.Summary) string {

@@ -63,6 +63,9 @@ func TestSilenceHidesOnlyWhatItNames(t *testing.T) {
 	sxid := func(second, code int) string {
 		return fmt.Sprintf("[ %d.0] nvidia-nvswitch0: SXid (PCI:0000:c1:00.0): %d, Fatal, Link 3 error\n", second, code)
 	}
+	resetRequest := func(second int) string {
+		return fmt.Sprintf("[ %d.0] NVRM: Xid (PCI:0000:1b:00): 154, GPU recovery action changed from 0x0 (None) to 0x1 (GPU Reset Required)\n", second)
+	}
 	type test struct {
 		silence, log string
 		status       int
@@ -70,15 +73,18 @@ func TestSilenceHidesOnlyWhatItNames(t *testing.T) {
 	}
 	tests := map[string]test{
 		"one code":                 {"reason: Xid119", xid(100, 119), 0, "silenced: XidResetRequired (Xid119) on 0000:1b:00.0"},
-		"its repeats":              {"reason: Xid119", xid(100, 119) + xid(900, 119), 0, "healthy"},
-		"another code counts":      {"reason: Xid119", xid(100, 119) + xid(900, 48), 1, "Xid 48"},
+		"its repeats":              {"reason: Xid119", xid(100, 119) + xid(900, 119), 0, "ok; silenced: XidResetRequired\n"},
+		"the repeats of a reason":  {"reason: XidResetRequired", xid(100, 119) + xid(900, 119), 0, "\nhealthy"},
+		"its recovery action":      {"reason: Xid119", xid(100, 119) + resetRequest(101) + xid(900, 119), 0, "\nhealthy"},
+		"a later recovery action":  {"reason: Xid119", xid(100, 119) + resetRequest(900), 1, "Xid 154"},
+		"another code counts":      {"reason: Xid119", xid(100, 119) + xid(900, 48), 1, "XidResetRequired  0000:1b:00.0 Xid 48"},
 		"a reason names its codes": {"reason: XidResetRequired", xid(100, 119) + xid(102, 48), 0, "(Xid119, Xid48)"},
 		"a code of a switch":       {"reason: SXid20034", sxid(100, 20034), 0, "(SXid20034)"},
 		"the next code of a rule":  {"reason: SXid20034", sxid(100, 20034) + sxid(900, 22013), 1, "fatal"},
 		"another function":         {"reason: Xid79, part: '1b:00.1'", xid(100, 79), 1, "fatal"},
 		"another domain":           {"reason: Xid79, part: '0001:1b:00.0'", xid(100, 79), 1, "fatal"},
 	}
-	for _, address := range []string{"1b:00.0", "00000000:1B:00.0", "PCI:0000:1b:00", "0000:1b:00", "(PCI:0000:1b:00):"} {
+	for _, address := range []string{"1b:00.0", "00000000:1B:00.0", "PCI:0000:1b:00", "0000:1b:00", "(PCI:0000:1b:00):", "GPU 0000:1b:00.0"} {
 		tests[address] = test{"reason: XidRebootRequired, part: '" + address + "'", xid(100, 79), 0, "silenced"}
 	}
 	for name, tc := range tests {

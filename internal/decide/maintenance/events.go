@@ -49,6 +49,8 @@ func Events(was, is *fettlev1alpha1.Maintenance) []Event {
 		all = append(all, Event{corev1.EventTypeNormal, EventPartChanged, parts.DescribeChanges(s.Evidence, s.ChangedParts)})
 	}
 	switch {
+	case was.Quarantines() && s.ReleaseReason == fettlev1alpha1.ReleasedSilenced:
+		all = append(all, Event{corev1.EventTypeNormal, EventReleased, "the quarantine has ended, because its fault is silenced"})
 	case was.Quarantines() && Recovered(is):
 		all = append(all, Event{corev1.EventTypeNormal, EventReleased, "the quarantine has ended, because the node has recovered"})
 	case was.Quarantines() && !is.Quarantines():

@@ -1,9 +1,12 @@
 package maintenance
 
 import (
+	"strings"
 	"testing"
+	"time"
 
 	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 )
@@ -67,5 +70,15 @@ func TestSilenceEndsTheFaultOfANodeThatCannotReport(t *testing.T) {
 		if got := (Health{Node: &corev1.Node{}, Host: host}).faultState(nil, trigger); got != want {
 			t.Errorf("with a silence for %s: got state %d, want %d", reason, got, want)
 		}
+	}
+}
+
+func TestEndOfASilencedQuarantineIsNoRecovery(t *testing.T) {
+	was := &fettlev1alpha1.Maintenance{Status: fettlev1alpha1.MaintenanceStatus{Phase: fettlev1alpha1.MaintenanceQuarantined}}
+	is := was.DeepCopy()
+	is.Status.ReleaseTime = &metav1.Time{Time: time.Unix(1, 0)}
+	is.Status.ReleaseReason = fettlev1alpha1.ReleasedSilenced
+	if events := Events(was, is); len(events) != 1 || !strings.HasSuffix(events[0].Note, "is silenced") {
+		t.Errorf("got %v", events)
 	}
 }

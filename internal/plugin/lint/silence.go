@@ -2,6 +2,7 @@ package lint
 
 import (
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -34,7 +35,25 @@ func checkSilence(s *fettlev1alpha1.Silence) (errs field.ErrorList, warnings []s
 	case s.Spec.Check == "":
 		warnings = append(warnings, "spec.reason: "+err.Error()+" (for a reason of your own check, set spec.check)")
 	}
+	if problem := partProblem(s.Spec.SilencedFault); problem != "" && isKnown {
+		warnings = append(warnings, fmt.Sprintf("spec.part: %q %s", s.Spec.Part, problem))
+	}
 	return errs, warnings
+}
+
+// serialNumber matches what can be the serial number of a GPU. That excludes its index and its UUID.
+var serialNumber = regexp.MustCompile(`^\s*[A-Za-z0-9-]{6,32}\s*$`)
+
+// partProblem returns why no fault of a built-in check can have the part of a silence, or "".
+func partProblem(s fettlev1alpha1.SilencedFault) string {
+	isXid := reasons.IsCode(s.Reason) || strings.HasPrefix(s.Reason, "Xid")
+	switch {
+	case strings.ContainsAny(s.Part, "*,"):
+		return "is taken as one name; write a Silence for each part, or leave the part out"
+	case isXid && s.Part != "" && !s.NamesAddress() && !serialNumber.MatchString(s.Part):
+		return "is neither a PCI address nor a serial number; use one that the command ticket shows"
+	}
+	return ""
 }
 
 func isBuiltInCheck(name string) bool {

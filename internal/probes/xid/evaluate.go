@@ -59,7 +59,7 @@ func (r Rule) interpret(fault tally.Fault, builtin bool) finding {
 
 // evaluate returns the most severe reason, with every device and code that causes it.
 func evaluate(findings []finding) health.Result {
-	findings = withoutBystanders(findings)
+	findings = withoutBystanders(withoutUnexcusedRepeats(findings))
 	var all health.Result
 	for _, reason := range xidReasons {
 		if message, faults := withReason(findings, reason.Name); len(faults) > 0 {
@@ -88,7 +88,10 @@ func codesOf(faults []tally.Fault) health.Codes {
 			incomplete = append(incomplete, part)
 			continue
 		}
-		for _, code := range append(f.Codes, e.code) {
+		if followsError(f, faults) {
+			continue
+		}
+		for _, code := range codesIn(f) {
 			byPart[part] = append(byPart[part], reasons.XidCode(e.isSwitch, code))
 		}
 	}
@@ -96,6 +99,22 @@ func codesOf(faults []tally.Fault) health.Codes {
 		delete(byPart, part)
 	}
 	return health.NewCodes(byPart)
+}
+
+// codesIn returns the codes of a fault's messages.
+func codesIn(f tally.Fault) []int {
+	if e, ok := parse(f.Text); ok {
+		return append(slices.Clone(f.Codes), e.code)
+	}
+	return nil
+}
+
+// followsError reports whether a fault is the Xid 154 that belongs to one of the others. A silence of that error covers it too.
+func followsError(request tally.Fault, faults []tally.Fault) bool {
+	isRequest := func(f tally.Fault) bool { return slices.Contains(codesIn(f), codeRecoveryAction) }
+	return isRequest(request) && slices.ContainsFunc(faults, func(f tally.Fault) bool {
+		return f.Object == request.Object && !isRequest(f) && f.TextAt <= request.Last && request.Last <= f.Last+requestDelay
+	})
 }
 
 func withReason(findings []finding, reason string) (message string, faults []tally.Fault) {

@@ -24,6 +24,8 @@ type finding struct {
 	requested *protocol.Recovery
 	// hostRequests is true if NVML shows that a request for a reboot belongs to the host.
 	hostRequests bool
+	// isRepeat is true for a finding of repeatRules.
+	isRepeat bool
 }
 
 // class is empty if the GPU needs no recovery.

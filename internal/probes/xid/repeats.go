@@ -51,7 +51,19 @@ func (p policy) repeatRules(configured int) []tally.Rule {
 }
 
 func repeatFinding(fault tally.Fault) finding {
-	return finding{Fault: fault, reason: ResetAdvised, description: Rule{Says: "and further errors within a day"}.describe(fault)}
+	return finding{Fault: fault, isRepeat: true, reason: ResetAdvised, description: Rule{Says: "and further errors within a day"}.describe(fault)}
+}
+
+// withoutUnexcusedRepeats removes the repeats of errors that count by themselves, so that one silence covers both.
+func withoutUnexcusedRepeats(findings []finding) []finding {
+	return slices.DeleteFunc(slices.Clone(findings), func(repeat finding) bool {
+		isExcused := func(code int) bool {
+			return !slices.ContainsFunc(findings, func(f finding) bool {
+				return !f.isRepeat && f.Object == repeat.Object && f.class().OfHardware() && slices.Contains(codesIn(f.Fault), code)
+			})
+		}
+		return repeat.isRepeat && !slices.ContainsFunc(codesIn(repeat.Fault), isExcused)
+	})
 }
 
 // reportExcused gives the recent errors that need no recovery a reason for information.
