@@ -2,10 +2,12 @@ package fleet
 
 import (
 	"slices"
+	"strings"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/decide/hoststatus"
 	"github.com/fettle-dev/fettle/internal/decide/maintenance"
+	"github.com/fettle-dev/fettle/internal/decide/parts"
 	"github.com/fettle-dev/fettle/internal/reasons"
 )
 
@@ -21,7 +23,7 @@ func silenceable(health maintenance.Health, history []*fettlev1alpha1.Maintenanc
 			fault := maintenance.FaultOf(m)
 			return IsOpen(m) && maintenance.IsUrgentRepair(m) && fault != nil && fault.Reason == f.Reason
 		}
-		for _, s := range narrowestSilences(f) {
+		for _, s := range narrowestSilences(f, partAlone(health.Host, f)) {
 			switch {
 			case slices.Contains(repaired, s), slices.Contains(others, s):
 			case slices.ContainsFunc(history, repairs):
@@ -42,23 +44,35 @@ func unsilencedFaults(host *fettlev1alpha1.Host) []fettlev1alpha1.HostFault {
 	})
 }
 
+// partAlone returns the name under which a silence covers the part of a fault, and not its replacement. That is its serial number,
+// unless other devices or ports share that, or the agent would not know it.
+func partAlone(host *fettlev1alpha1.Host, f fettlev1alpha1.HostFault) string {
+	lacksSerial := func(p fettlev1alpha1.Part) bool { return p.Serial != f.Serial }
+	isPort := strings.Contains(f.Part, "/")
+	if f.Serial == "" || isPort || knowsOnlySlots(host) || len(slices.DeleteFunc(parts.Of(host.Status.Hardware), lacksSerial)) != 1 {
+		return f.Part
+	}
+	return f.Serial
+}
+
 // narrowestSilences returns the silences that together cover a fault and nothing else: one for each code, or one for its reason.
-func narrowestSilences(f fettlev1alpha1.HostFault) (all []fettlev1alpha1.SilencedFault) {
+func narrowestSilences(f fettlev1alpha1.HostFault, part string) (all []fettlev1alpha1.SilencedFault) {
 	for _, code := range f.Codes {
 		if reasons.IsCode(code) {
-			all = append(all, fettlev1alpha1.SilencedFault{Reason: code, Part: f.Part})
+			all = append(all, fettlev1alpha1.SilencedFault{Reason: code, Part: part})
 		}
 	}
 	if len(all) == 0 {
-		all = append(all, fettlev1alpha1.SilencedFault{Reason: f.Reason, Part: f.Part})
+		all = append(all, fettlev1alpha1.SilencedFault{Reason: f.Reason, Part: part})
 	}
 	return all
 }
 
 // silenceOn returns the command that silences the first fault with a reason on a node, or "" if the node has none.
 func (o *Objects) silenceOn(node, reason string, hints Hints) string {
-	for _, f := range unsilencedFaults(find(o.Hosts, node)) {
-		if s := narrowestSilences(f)[0]; f.Reason == reason {
+	host := find(o.Hosts, node)
+	for _, f := range unsilencedFaults(host) {
+		if s := narrowestSilences(f, partAlone(host, f))[0]; f.Reason == reason {
 			return hints.Silence([]string{node}, s.Reason, s.Part)
 		}
 	}

@@ -10,6 +10,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/sets"
 
 	"github.com/fettle-dev/fettle/internal/decide/spread"
+	"github.com/fettle-dev/fettle/internal/reasons"
 )
 
 // hostKind is what hosts with the same false alarm have in common: their model, and the values of their kindLabels.
@@ -89,7 +90,7 @@ func (o *Objects) alarmsOf(reason string, selects func(*corev1.Node) bool, kinds
 			if f.Reason != reason || !selects(node) {
 				continue
 			}
-			for _, s := range narrowestSilences(f) {
+			for _, s := range narrowestSilences(f, f.Part) {
 				at := slices.IndexFunc(alarms, func(a *alarm) bool { return a.kind == kinds.of[node.Name] && a.name == s.Reason })
 				if at < 0 {
 					at = len(alarms)
@@ -113,18 +114,27 @@ func (a *alarm) add(node, part string) {
 	a.nodes.Insert(node)
 }
 
-// commonParts returns the parts that most nodes of the alarm report, and those nodes. If there are none, the alarm does not depend
-// on the part, and it returns all nodes.
+// commonParts returns the parts that most nodes of the alarm report, or else those that several do, and the nodes with these. It
+// returns no part if each node has its own, or if a code moves between the GPUs.
 func (a *alarm) commonParts() (parts []string, nodes sets.Set[string]) {
-	nodes = sets.New[string]()
-	for _, part := range slices.Sorted(maps.Keys(a.nodesByPart)) {
-		if with := a.nodesByPart[part]; 2*with.Len() >= a.nodes.Len() {
-			parts = append(parts, part)
-			nodes = nodes.Union(with)
-		}
+	parts, nodes = a.partsOn((a.nodes.Len() + 1) / 2)
+	if len(parts) == 0 && !reasons.IsCode(a.name) {
+		parts, nodes = a.partsOn(2)
 	}
 	if len(parts) == 0 {
 		return nil, a.nodes
+	}
+	return parts, nodes
+}
+
+// partsOn returns the parts that at least a number of nodes report, and those nodes.
+func (a *alarm) partsOn(least int) (parts []string, nodes sets.Set[string]) {
+	nodes = sets.New[string]()
+	for _, part := range slices.Sorted(maps.Keys(a.nodesByPart)) {
+		if with := a.nodesByPart[part]; with.Len() >= least {
+			parts = append(parts, part)
+			nodes = nodes.Union(with)
+		}
 	}
 	return parts, nodes
 }

@@ -45,6 +45,10 @@ func TestAdviceForAStormLeavesRealFaultsAlone(t *testing.T) {
 			[]likeNodes{falseAlarm, {"h", "h100", "", 8, "FAN1 FAN2"}},
 			[]string{"-l pool=a100 Alarm --part FAN3", "-l pool=h100 Alarm --part FAN1 --part FAN2"},
 		},
+		"no part on most nodes": {
+			[]likeNodes{{"a", "gpu", "", 4, "FAN4"}, {"b", "gpu", "", 4, "FAN5"}, {"c", "gpu", "", 4, "FAN6"}, {"d", "gpu", "", 1, "FAN1"}},
+			[]string{"-l pool=gpu Alarm --part FAN4 --part FAN5 --part FAN6"},
+		},
 		"two models in one pool": {[]likeNodes{{"a", "gpu", "X", 4, "FAN3"}, {"b", "gpu", "Y", 1, "FAN3"}}, []string{"a0 a1 a2 a3 Alarm --part FAN3"}},
 		"no label":               {[]likeNodes{{"a", "", "", 4, "FAN3"}}, []string{"a0 a1 a2 a3 Alarm --part FAN3"}},
 		"a few of a large pool":  {[]likeNodes{{"a", "gpu", "", 4, "FAN3"}, {"b", "gpu", "", 12, ""}}, []string{"a0 a1 a2 a3 Alarm --part FAN3"}},
@@ -68,6 +72,27 @@ func TestAdviceForAStormLeavesRealFaultsAlone(t *testing.T) {
 	}
 }
 
+func TestAdviceForOneNodeLeavesAReplacementAlone(t *testing.T) {
+	for name, tc := range map[string]struct{ version, part, serial, want string }{
+		"a serial number":     {"0.6.0", "gpu0", "SN1", "SN1"},
+		"none":                {"0.6.0", "FAN3", "", "FAN3"},
+		"one of two GPUs":     {"0.6.0", "gpu1", "SN2", "gpu1"},
+		"one port of a card":  {"0.6.0", "gpu0/1", "SN1", "gpu0/1"},
+		"a part that is gone": {"0.6.0", "gpu3", "SN3", "gpu3"},
+		"an earlier agent":    {"0.5.0", "gpu0", "SN1", "gpu0"},
+	} {
+		devices := []fettlev1alpha1.HostDevice{{Address: "gpu0", Serial: "SN1"}, {Address: "gpu1", Serial: "SN2"}, {Address: "gpu2", Serial: "SN2"}}
+		o := &Objects{Hosts: []fettlev1alpha1.Host{{ObjectMeta: metav1.ObjectMeta{Name: "n"}, Status: fettlev1alpha1.HostStatus{
+			Agent: &fettlev1alpha1.HostAgent{Version: tc.version}, FaultsSince: &metav1.Time{},
+			Hardware: &fettlev1alpha1.HostHardware{GPUs: []fettlev1alpha1.DeviceGroup{{Devices: devices}}},
+			Faults:   []fettlev1alpha1.HostFault{{Reason: "Alarm", Part: tc.part, Serial: tc.serial}},
+		}}}}
+		if got := o.silenceOn("n", "Alarm", Hints{}); !strings.Contains(got, "--part "+tc.want+" ") {
+			t.Errorf("%s: got %q, want the part %s", name, got, tc.want)
+		}
+	}
+}
+
 func TestAgentsOfAnEarlierReleaseIgnoreNarrowSilences(t *testing.T) {
 	for _, tc := range []struct {
 		version, reason, part string
@@ -83,5 +108,22 @@ func TestAgentsOfAnEarlierReleaseIgnoreNarrowSilences(t *testing.T) {
 		if s.isIgnoredBy(host) != tc.ignored {
 			t.Errorf("%+v: got the opposite", tc)
 		}
+	}
+}
+
+func TestTicketExcusesOnlyAPartWithoutOtherFaults(t *testing.T) {
+	host := &fettlev1alpha1.Host{Status: fettlev1alpha1.HostStatus{FaultsSince: &metav1.Time{}, Faults: []fettlev1alpha1.HostFault{
+		{Reason: "Alarm", Part: "gpu0", Codes: []string{"Xid119"}, Silenced: true},
+		{Reason: "Alarm", Part: "gpu0", Codes: []string{"Xid48"}, Class: fettlev1alpha1.ClassBroken},
+		{Reason: "Alarm", Part: "gpu1", Codes: []string{"Xid119"}, Silenced: true},
+	}}}
+	var ticket Ticket
+	ticket.addSilenced(host)
+	want := []string{
+		"Alarm (Xid119) on gpu0 is silenced as a false alarm, but Alarm (Xid48) on gpu0 counts",
+		"Alarm (Xid119) on gpu1 is silenced as a false alarm, and needs no repair",
+	}
+	if diff := cmp.Diff(want, ticket.Warnings); diff != "" {
+		t.Error(diff)
 	}
 }

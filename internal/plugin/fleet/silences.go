@@ -129,13 +129,18 @@ func (s *Silence) add(host *fettlev1alpha1.Host) {
 	}
 }
 
-// isIgnoredBy reports whether the agent of a Host is too old for the silence. Those of 0.5 know no codes and serial numbers.
+// knowsOnlySlots reports whether the agent of a Host is of 0.5, whose silences know no codes and serial numbers.
+func knowsOnlySlots(host *fettlev1alpha1.Host) bool {
+	version := release(cmp.Or(host.Status.Agent, &fettlev1alpha1.HostAgent{}).Version)
+	return version != nil && version.Major() == 0 && version.Minor() == 5
+}
+
+// isIgnoredBy reports whether the agent of a Host is too old for the silence.
 func (s *Silence) isIgnoredBy(host *fettlev1alpha1.Host) bool {
 	if silences.IgnoredBy(host) {
 		return true
 	}
-	version := release(cmp.Or(host.Status.Agent, &fettlev1alpha1.HostAgent{}).Version)
-	if version == nil || version.Major() > 0 || version.Minor() != 5 {
+	if !knowsOnlySlots(host) {
 		return false
 	}
 	hasSerial := func(p fettlev1alpha1.Part) bool { return s.Part != "" && strings.EqualFold(p.Serial, s.Part) }
@@ -198,8 +203,16 @@ func describeSilenced(host *fettlev1alpha1.Host) (faults []string) {
 
 // addSilenced names the faults that a technician can see on the host, and need not repair. host may be nil.
 func (t *Ticket) addSilenced(host *fettlev1alpha1.Host) {
-	for _, f := range describeSilenced(host) {
+	open := hoststatus.OpenFaults(host)
+	for _, f := range open {
+		if !f.Silenced {
+			continue
+		}
 		t.hasSilenced = true
-		t.Warnings = append(t.Warnings, f+" is silenced as a false alarm, and needs no repair")
+		end := "and needs no repair"
+		if at := slices.IndexFunc(open, func(o fettlev1alpha1.HostFault) bool { return f.Part != "" && o.Part == f.Part && o.Class.StopsJobs() }); at >= 0 {
+			end = "but " + open[at].Describe() + " counts"
+		}
+		t.Warnings = append(t.Warnings, f.Describe()+" is silenced as a false alarm, "+end)
 	}
 }

@@ -89,14 +89,14 @@ func (e *nodeExplainer) explainPolicy(policy *fettlev1alpha1.RepairPolicy, healt
 	case e.workFinding(e.node).Verdict == Updating && health.Reporting:
 		link(string(planner.RolloutInProgress), "a rollout works on the node")
 	case wanted == nil && fault.Due.After(e.Now):
-		link("TooRecent", "the fault must last for another %s", Age(e.Now, fault.Due))
+		link("TooRecent", "the fault must last for another %s", Age(e.Now, later(fault.Due, e.Now.Add(time.Second))))
 	case wanted == nil && !deferred.IsZero():
 		link("NotRepeated", "%s; the next repair is due at %s", e.whyNotRepeated(policy, rule, health), deferred.UTC().Format(time.RFC3339))
 	case wanted == nil:
 		link("NotRepeated", "%s", e.whyNotRepeated(policy, rule, health))
 	case cmp.Or(policy.Spec.Mode, fettlev1alpha1.RepairDryRun) == fettlev1alpha1.RepairDryRun:
 		link(string(fettlev1alpha1.RepairDryRun), "the policy is in dry run; it would try %s", DescribeSteps(Steps(&wanted.Spec)))
-		e.act("To let the policy repair its nodes, each after your approval, change its mode",
+		e.offer(rankInspect, "To let the policy repair its nodes, each after your approval, change its mode",
 			cmp.Or(inValues(policy, "repairPolicy.spec.mode=Approve"), e.hints.Kubectl("patch", "repairpolicy", policy.Name, "--type=merge", "-p", `{"spec":{"mode":"Approve"}}`)))
 	case e.Pause() != nil:
 		link(reasonFleetPaused, "the fleet is paused")

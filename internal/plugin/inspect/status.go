@@ -161,6 +161,7 @@ func printStatus(s *session.Session, st *fleet.Status) {
 	}
 	s.Paint(session.Red, "Needs a person:")
 	fmt.Fprintln(s.Out)
+	var offered []string
 	for i, p := range st.Problems {
 		if i == maxProblems && s.Output != session.Wide {
 			fmt.Fprintf(s.Out, "  and %d more; -o wide shows all\n", len(st.Problems)-i)
@@ -173,10 +174,12 @@ func printStatus(s *session.Session, st *fleet.Status) {
 		s.Paragraph("  ", session.Bold, session.OneLine(p.Subject+" ("+p.Reason+")"), message)
 		s.PrintCommand(session.Plain, p.Command)
 		printValues(s, p.Fix)
-		if p.SilenceCommand != "" {
+		silences := slices.DeleteFunc(slices.Clone(p.SilenceCommands), func(command string) bool { return slices.Contains(offered, command) })
+		offered = append(offered, silences...)
+		if len(silences) > 0 {
 			fmt.Fprintln(s.Out, "  If it is a false alarm:")
 		}
-		for _, command := range p.SilenceCommands {
+		for _, command := range silences {
 			s.PrintCommand(session.Plain, command)
 		}
 	}

@@ -35,9 +35,10 @@ func TestFaultThatARebootHidesNeedsARelease(t *testing.T) {
 	if out := s.run("cat /run/fettle/status.json"); !strings.Contains(out, "XidFatal") || strings.Contains(out, serialOf(7)) {
 		t.Errorf("the world-readable status must have the fault without its serial number: %s", out)
 	}
-	s.fettle("why "+name, 0, "kubectl fettle release "+name, "nodeagent clear-faults")
-	s.fettle("ticket "+name, 0, "replace the device", "kubectl fettle release "+name, "silence "+name+" XidFatal --part 0000:df:00.0")
-	s.fettle("release -l kubernetes.io/os=linux --yes --wait --timeout=1m", 0, "XidFatal on 0000:df:00.0")
+	s.fettle("why "+name, 0, "kubectl fettle release "+name)
+	s.fettle("why -o wide "+name, 0, "nodeagent clear-faults")
+	s.fettle("ticket "+name, 0, "replace the device", "kubectl fettle release "+name, "silence "+name+" Xid54 --part "+serialOf(7))
+	s.fettle("release -l kubernetes.io/os=linux --yes --wait --timeout=1m", 0, "XidFatal (Xid54) on 0000:df:00.0", "has not changed")
 	await.For(s.t, "the release without a quarantine", released)
 
 	fail()
