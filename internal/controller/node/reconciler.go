@@ -57,6 +57,8 @@ type Reconciler struct {
 	extraNodes  extraNodes
 	hostCreator hosts.Creator
 	queue       atomic.Pointer[workqueue.TypedRateLimitingInterface[reconcile.Request]]
+	// followsRules is true once the rules have been loaded while their watch runs.
+	followsRules atomic.Bool
 }
 
 // Reconcile updates the conditions, taints, metadata and Host of one node.
@@ -150,7 +152,7 @@ func (n *Reconciler) agentState(node *corev1.Node, host *fettlev1alpha1.Host) ta
 // event, or zero. work is the decision for NodeWrights. again is the requeue delay, or 0 for none.
 func (n *Reconciler) write(ctx context.Context, node *corev1.Node, host *fettlev1alpha1.Host, since time.Time) (_ *corev1.Node, work nodemeta.Decision, again time.Duration, _ error) {
 	agent := n.agentState(node, host)
-	rules, err := n.Rules.Current(ctx)
+	rules, err := n.currentRules(ctx)
 	if err != nil {
 		return node, work, 0, err
 	}

@@ -25,6 +25,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/controller/hosts"
 	"github.com/fettle-dev/fettle/internal/controller/pace"
 	"github.com/fettle-dev/fettle/internal/decide/hoststatus"
+	"github.com/fettle-dev/fettle/internal/decide/taints"
 	"github.com/fettle-dev/fettle/internal/decide/view"
 )
 
@@ -133,6 +134,16 @@ func (n *Reconciler) rulesChanged(ctx context.Context, queue requestQueue) {
 		return
 	}
 	n.enqueueEveryNode(ctx, queue)
+}
+
+// currentRules returns the rules for a reconcile. The status writer can load them before their watch has started, and a rule that is
+// deleted in between causes no event.
+func (n *Reconciler) currentRules(ctx context.Context) (*taints.Rules, error) {
+	if queue := n.queue.Load(); queue != nil && !n.followsRules.Load() {
+		n.rulesChanged(ctx, *queue)
+		n.followsRules.Store(true)
+	}
+	return n.Rules.Current(ctx)
 }
 
 func (n *Reconciler) enqueueEveryNode(ctx context.Context, queue requestQueue) {

@@ -4,11 +4,14 @@ import (
 	"testing"
 	"time"
 
+	"github.com/go-logr/logr"
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/resource"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/fettle-dev/fettle/internal/controller/nodewriter"
+	"github.com/fettle-dev/fettle/internal/controller/readiness"
+	"github.com/fettle-dev/fettle/test/must"
 )
 
 // Only changes to the cached fields that decisions read trigger a reconcile.
@@ -60,4 +63,19 @@ func trim(t *testing.T, n *corev1.Node) *corev1.Node {
 		t.Fatal(err)
 	}
 	return trimmed.(*corev1.Node)
+}
+
+func TestRuleThatIsDeletedBeforeItsWatchStartsIsGone(t *testing.T) {
+	static := newStaticCache(1, 1, 1)
+	n := &Reconciler{Cache: static, Rules: readiness.NewRules(static, &readiness.ObservationCache{})}
+	n.Status = readiness.NewStatusWriter(static, nil, nil, nil, logr.Discard())
+	_, err := n.Rules.Current(t.Context())
+	must.NoError(t, err)
+	static.rules = nil
+	n.queue.Store(new(requestQueue(newTestQueue(t))))
+	rules, err := n.currentRules(t.Context())
+	must.NoError(t, err)
+	if left := len(rules.All()); left > 0 {
+		t.Errorf("got %d rules, want none", left)
+	}
 }
