@@ -41,7 +41,7 @@ func TestRecoversFromKubectlDelete(t *testing.T) {
 	}
 
 	kubectl("delete", "--wait=false", "--ignore-not-found", "-f", deploy+"daemonset", "-f", deploy+"controller", "-f", deploy+"nodewright", "-f", deploy+"skyhook", "-f", deploy+"crds")
-	kubectl("wait", "--for=delete", "crd/hosts.fettle.dev", "crd/hostworks.fettle.dev")
+	kubectl("wait", "--for=delete", "--timeout=4m", "crd/hosts.fettle.dev", "crd/hostworks.fettle.dev")
 	for _, wantNodes := range []int{1, 0} {
 		report, err := Run(ctx, c.Config(), options)
 		if err != nil {

@@ -96,7 +96,7 @@ func (e *nodeExplainer) explainPolicy(policy *fettlev1alpha1.RepairPolicy, healt
 		link("NotRepeated", "%s", e.whyNotRepeated(policy, rule, health))
 	case cmp.Or(policy.Spec.Mode, fettlev1alpha1.RepairDryRun) == fettlev1alpha1.RepairDryRun:
 		link(string(fettlev1alpha1.RepairDryRun), "the policy is in dry run; it would try %s", DescribeSteps(Steps(&wanted.Spec)))
-		e.offer(rankInspect, "To let the policy repair its nodes, each after your approval, change its mode",
+		e.offer(rankResume, "To let the policy repair its nodes, each after your approval, change its mode",
 			cmp.Or(inValues(policy, "repairPolicy.spec.mode=Approve"), e.hints.Kubectl("patch", "repairpolicy", policy.Name, "--type=merge", "-p", `{"spec":{"mode":"Approve"}}`)))
 	case e.Pause() != nil:
 		link(reasonFleetPaused, "the fleet is paused")

@@ -40,7 +40,7 @@ func TestTicketAndVerifiedRelease(t *testing.T) {
 	inOrder(t, c.outputOf(t, "ticket"), node, "technician", "yes", "GPULost", broken.Serial)
 	inOrder(t, c.outputOf(t, "repairs", "list"), "SAFE TO SWITCH OFF", node, "yes", "GPULost", "kubectl fettle ticket")
 	expectCode(t, c.run(t, "release", node), 1, "still has a fault: gpu-devices reports GPULost. Continue?")
-	expectCode(t, c.run(t, "release", node, "--force"), 1, "will repair or quarantine it again", "silence "+node+" GPULost --part "+broken.Address, "Continue?")
+	expectCode(t, c.run(t, "release", node, "--force"), 1, "will repair or quarantine it again", "silence "+node+" GPULost --part "+broken.Serial, "Continue?")
 
 	must.NoError(t, f.ReplacePart(t.Context(), 0, fleet.GPUAddress(0)))
 	expectCode(t, c.run(t, "release", node, "--wait", "-y"), 2, "still has a fault", "changed from", "has not changed", "stays in quarantine")
