@@ -20,7 +20,15 @@ func TestSilence(t *testing.T) {
 	silence := func(line string) result {
 		return c.run(t, append(strings.Fields("silence "+strings.ReplaceAll(line, "NODE", node)), "-y", "--comment=unused \x1b[31mheader")...)
 	}
-	names := func() []string { return strings.Fields(c.mustKubectl(t, "get", "silences", "--output=name")) }
+	names := func() (own []string) { // other tests have Silences in this cluster too
+		all := c.mustKubectl(t, "get", "silences", `--output=jsonpath={range .items[*]}{.metadata.name} {.spec.comment}{"\n"}{end}`)
+		for line := range strings.Lines(all) {
+			if name, comment, _ := strings.Cut(line, " "); strings.Contains(comment, "header") {
+				own = append(own, "silence.fettle.dev/"+name)
+			}
+		}
+		return own
+	}
 
 	for line, want := range map[string]string{
 		"NODE FanFaild":                      "did you mean FanFailed?",
