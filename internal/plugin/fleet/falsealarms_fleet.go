@@ -5,10 +5,12 @@ import (
 	"maps"
 	"regexp"
 	"slices"
+	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/util/sets"
 
+	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/decide/spread"
 	"github.com/fettle-dev/fettle/internal/reasons"
 )
@@ -37,6 +39,8 @@ type alarm struct {
 	// nodesByPart has the key "" for a fault without a part.
 	nodesByPart map[string]sets.Set[string]
 	nodes       sets.Set[string]
+	// starts has the start of each fault.
+	starts []time.Time
 }
 
 // fleetKinds has the kind of each node, and the nodes that each of the kindLabels selects.
@@ -66,7 +70,7 @@ func (o *Objects) hostKinds() fleetKinds {
 	return kinds
 }
 
-// fleetSilences returns the commands that silence a reason where it looks like a false alarm, one for each kind of host and code. If
+// fleetSilences returns the commands that silence a reason where it may be a false alarm, one for each kind of host and code. If
 // it is on many hosts of one kind, those of a kind that has it on few are left out, because theirs may be real.
 func (o *Objects) fleetSilences(reason string, isInStorm func(*corev1.Node) bool, hints Hints) (commands []string) {
 	kinds := o.hostKinds()
@@ -76,9 +80,28 @@ func (o *Objects) fleetSilences(reason string, isInStorm func(*corev1.Node) bool
 			break
 		}
 		parts, nodes := a.commonParts()
-		commands = append(commands, hints.Silence(kinds.target(sets.List(nodes)), a.name, parts...))
+		earlier := o.quarantinedBefore(a, nodes)
+		for _, node := range earlier {
+			nodes.Delete(node.Name)
+		}
+		if nodes.Len() > 0 {
+			commands = append(commands, hints.Silence(kinds.target(sets.List(nodes), earlier), a.name, parts...))
+		}
 	}
 	return commands
+}
+
+// quarantinedBefore returns those of an alarm's nodes that were in quarantine before most of its faults began. Theirs may be real.
+func (o *Objects) quarantinedBefore(a *alarm, among sets.Set[string]) (nodes []*corev1.Node) {
+	median := slices.SortedFunc(slices.Values(a.starts), time.Time.Compare)[len(a.starts)/2]
+	for i := range o.Nodes {
+		node := &o.Nodes[i]
+		c := condition(node, fettlev1alpha1.ConditionQuarantined)
+		if among.Has(node.Name) && c != nil && c.Status == corev1.ConditionTrue && median.Sub(c.LastTransitionTime.Time) > spread.SameTime {
+			nodes = append(nodes, node)
+		}
+	}
+	return nodes
 }
 
 // alarmsOf returns the alarms for a reason on the selected nodes. The one on most nodes comes first.
@@ -97,6 +120,7 @@ func (o *Objects) alarmsOf(reason string, selects func(*corev1.Node) bool, kinds
 					alarms = append(alarms, &alarm{kind: kinds.of[node.Name], name: s.Reason, nodesByPart: map[string]sets.Set[string]{}, nodes: sets.New[string]()})
 				}
 				alarms[at].add(node.Name, s.Part)
+				alarms[at].starts = append(alarms[at].starts, f.Start.Time)
 			}
 		}
 	}
@@ -143,13 +167,21 @@ func (a *alarm) partsOn(least int) (parts []string, nodes sets.Set[string]) {
 const maxNamedNodes = 32
 
 // target returns the arguments that select nodes of one kind. That is a label of only this kind if most of its nodes are meant, or
-// too many to name.
-func (k fleetKinds) target(nodes []string) []string {
+// too many to name. It does not select those in except.
+func (k fleetKinds) target(nodes []string, except []*corev1.Node) []string {
+	exclusions := ""
+	for _, node := range except {
+		hostname := node.Labels[corev1.LabelHostname]
+		if hostname == "" {
+			return nodes
+		}
+		exclusions += "," + corev1.LabelHostname + "!=" + hostname
+	}
 	isOtherKind := func(name string) bool { return k.of[name] != k.of[nodes[0]] }
 	for _, label := range k.labelsOf[nodes[0]] {
 		mostAreMeant := len(nodes) > spread.Few && 2*len(nodes) > len(k.selected[label])
 		if (mostAreMeant || len(nodes) > maxNamedNodes) && !slices.ContainsFunc(k.selected[label], isOtherKind) {
-			return []string{"-l", label}
+			return []string{"-l", label + exclusions}
 		}
 	}
 	return nodes

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/google/go-cmp/cmp"
 	corev1 "k8s.io/api/core/v1"
@@ -69,6 +70,32 @@ func TestAdviceForAStormLeavesRealFaultsAlone(t *testing.T) {
 				t.Error(diff)
 			}
 		})
+	}
+}
+
+func TestAdviceForAStormSparesANodeThatAlreadyWaitsForItsPart(t *testing.T) {
+	began := time.Unix(1e9, 0)
+	for name, tc := range map[string]struct {
+		before   time.Duration
+		hostname string
+		want     string
+	}{
+		"for a day":             {24 * time.Hour, "a0", "-l 'pool=gpu,kubernetes.io/hostname!=a0' Alarm"},
+		"without a label":       {24 * time.Hour, "", "silence a1 a2 a3 a4 a5 a6 a7 Alarm"},
+		"since the storm began": {time.Second, "a0", "-l pool=gpu Alarm"},
+	} {
+		o := &Objects{}
+		likeNodes{"a", "gpu", "", 8, "FAN3"}.addTo(o)
+		for i := range o.Hosts {
+			o.Hosts[i].Status.Faults[0].Start.Time = began
+		}
+		since := metav1.NewTime(began.Add(-tc.before))
+		o.Hosts[0].Status.Faults[0].Start = since
+		o.Nodes[0].Labels[corev1.LabelHostname] = tc.hostname
+		o.Nodes[0].Status.Conditions = []corev1.NodeCondition{{Type: fettlev1alpha1.ConditionQuarantined, Status: corev1.ConditionTrue, LastTransitionTime: since}}
+		if got := o.fleetSilences("Alarm", anyNode, Hints{}); len(got) != 1 || !strings.Contains(got[0], tc.want) {
+			t.Errorf("%s: got %q, want %q", name, got, tc.want)
+		}
 	}
 }
 
