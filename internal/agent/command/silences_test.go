@@ -121,3 +121,13 @@ func TestValidateNotesAnExpiredSilence(t *testing.T) {
 		}
 	}
 }
+
+func TestConditionNamesASilencedFault(t *testing.T) {
+	s := newGPUServer(t)
+	s.Add("3.remap.failed 1")
+	s.checks = "silences: [{reason: RowRemapFailed, expires: 2999-01-01}]"
+	out, _, _ := run(t, "check", "--output=json", "--config="+s.writeConfig(), "--host-root="+s.Dir, "gpu-nvml", "gpu-memory")
+	if !strings.Contains(out, "no fault of this kind counts; silenced: gpu-memory (RowRemapFailed)") {
+		t.Errorf("got %s", out)
+	}
+}

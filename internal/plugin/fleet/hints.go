@@ -49,7 +49,7 @@ func (h Hints) withRole(need roles.Need, line string) string {
 	return need.Note(line)
 }
 
-// forTechnician returns the hints for a ticket. A technician reads it, whoever has printed it.
+// forTechnician returns the hints for a ticket. A technician reads it, even if another user prints it.
 func (h Hints) forTechnician() Hints {
 	if lacks := h.Lacks; lacks != nil {
 		h.Lacks = func(need roles.Need) bool { return need.Role != roles.Technician || lacks(need) }

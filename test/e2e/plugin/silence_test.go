@@ -77,8 +77,9 @@ func TestSilenceOfACodeAndASerialNumber(t *testing.T) {
 	fault := fleet.Failure("gpu-xid", "XidResetRequired", fleet.GPUAddress(1))
 	fault.Codes = map[string]fettlev1alpha1.FaultCodes{fleet.GPUAddress(1): {"Xid119", "Xid48"}}
 	must.NoError(t, f.SetCheck(t.Context(), 0, fault))
-	c.awaitOutput(t, []string{"why", node}, "silence "+node+" Xid119 --part "+node+"-part-")
+	why := c.awaitOutput(t, []string{"why", node}, "silence "+node+" Xid119")
 	serial := c.mustKubectl(t, "get", "host", node, "--output=jsonpath={.status.faults[0].serial}")
+	contains(t, why.Stdout, "Xid119 --part "+serial+" ")
 	for part, want := range map[string]string{serial: serial, "11:00.0": fleet.GPUAddress(1)} {
 		r := c.run(t, "silence", node, "Xid119", "--part="+part, "--comment=x", "--dry-run")
 		expectCode(t, r, 0, "Xid119 on "+want, "1 open fault (Xid119)", "remains on "+node)
