@@ -1,8 +1,10 @@
 package scenarios
 
 import (
+	"maps"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -10,6 +12,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/decide/capacity"
 	"github.com/fettle-dev/fettle/internal/decide/nodemeta"
 	"github.com/fettle-dev/fettle/test/must"
 	"github.com/fettle-dev/fettle/test/simcluster/memapi"
@@ -29,6 +32,12 @@ func TestNodeMetadataFollowsRollout(t *testing.T) {
 		f.settle()
 		mark := f.mark()
 
+		var outageWrites atomic.Int32 // the change of an outage's cause has its own write if the reconciler sees it after the uncordon
+		f.sim.OnWrite(func(w memapi.Write) {
+			if n, is := w.New.(*corev1.Node); is && n.Name == "ours" && changesOnlyOutages(w.Old.(*corev1.Node), n) {
+				outageWrites.Add(1)
+			}
+		})
 		versions := f.watchNode(t, "ours")
 		pod := f.createPod(t, "training", "ours")
 		nw := nodeWright("tuning", withInterrupt)
@@ -85,7 +94,7 @@ func TestNodeMetadataFollowsRollout(t *testing.T) {
 		// The lifecycle conditions change up to three times, and a protected pod adds MaintenancePlanned and its removal. The last
 		// write also has the conditions of the work.
 		statusWrites := map[string]int{"ours": 5, "theirs": 3}
-		for name, want := range map[string]int{"ours": 4, "theirs": 2} { // on "ours", two writes revert the manual edits
+		for name, want := range map[string]int{"ours": 4 + min(int(outageWrites.Load()), 1), "theirs": 2} { // on "ours", two writes revert the manual edits
 			writes := f.writesSince(mark).Where(func(r memapi.Request) bool {
 				return r.Resource == "nodes" && r.Name == name && r.Verb == "patch" && r.Code == 200
 			})
@@ -117,4 +126,14 @@ func workConditionsOf(n *corev1.Node) []string {
 	}
 	slices.Sort(all)
 	return all
+}
+
+func changesOnlyOutages(before, after *corev1.Node) bool {
+	const key = capacity.LogAnnotation
+	rest := maps.Clone(after.Annotations)
+	if rest[key] == before.Annotations[key] {
+		return false
+	}
+	rest[key] = before.Annotations[key]
+	return maps.Equal(rest, before.Annotations) && before.Spec.Unschedulable == after.Spec.Unschedulable && taintsOf(before) == taintsOf(after)
 }
