@@ -46,6 +46,8 @@ type Reason struct {
 	OutlivesReboot bool `json:"outlivesReboot,omitempty"`
 	// Lasts is empty if the fault can end with its cause, which may be outside the node.
 	Lasts Lifetime `json:"lasts,omitempty"`
+	// HangsJobs is true for a fault that needs service, but on which a running job may hang instead of ending.
+	HangsJobs bool `json:"hangsJobs,omitempty"`
 	// AllGPUs is true if a fault that names no GPU stops all of them.
 	AllGPUs bool `json:"-"`
 	// Shortage is true for a degraded result about missing devices.
@@ -66,6 +68,9 @@ type Reason struct {
 	// failure does not count towards flapping.
 	External bool `json:"-"`
 }
+
+// MayHangJobs reports whether a running job may never end because of the fault.
+func (r Reason) MayHangJobs() bool { return r.Class == Broken || r.HangsJobs }
 
 // maxNameLength is the maximum length of a reason name, in bytes.
 const maxNameLength = 63

@@ -144,6 +144,9 @@ func reasonRow(k probes.Kind, r reasons.Reason) string {
 		class += ", remembered"
 	}
 	class += lifetimeNames[r.Lasts]
+	if r.HangsJobs {
+		class += ", jobs may hang"
+	}
 	if why := WhyOpen(k, r); why != "" {
 		class += "; closes no node: " + why
 	}

@@ -45,7 +45,7 @@ func TestFleetTriesAnIdleNodeFirstAndThenTheOthers(t *testing.T) {
 	fleetSetup{gpuNodes: 16}.runAs(t, "nodes that need service wait for them", func(g *gpuFleet) {
 		g.startJobs(0, 2)
 		g.failUntilReboot(eccErrors, 0, 1, 2)
-		g.after(time.Hour, g.rebooted().are(1), g.closed().are(0, 2), g.tickets().none())
+		g.after(time.Hour, g.rebooted().are(1), g.closed().are(0, 2), g.tickets().are(0, 2)) // their jobs may hang
 		g.endJobs(2)
 		g.within(repairTime, g.rebooted().are(1, 2), g.closed().are(0))
 		g.endJobs(0)

@@ -72,6 +72,23 @@ func TestFleetListsALastingFaultWithoutARule(t *testing.T) {
 	}
 }
 
+func TestFleetListsANodeWhoseRepairWaitsForAJobThatMayHang(t *testing.T) {
+	t.Parallel()
+	tier.Integration(t)
+	fleetSetup{gpuNodes: 8}.run(t, func(g *gpuFleet) {
+		asksForJobs := g.ticketsWhere("with a ticket about its jobs", func(t plugin.Ticket) bool {
+			return t.WaitsFor == "pods" && strings.HasPrefix(t.Tasks[0].Action, "end the node's jobs if they hang")
+		})
+		g.startJobs(0, 1)
+		g.failUntilReboot(lostPort, 0)
+		g.failUntilReboot(fleet.Failure("gpu-memory", "RowRemapPending", fleet.GPUAddress(0)), 1)
+		g.after(29*time.Minute, g.tickets().none())
+		g.after(2*time.Minute, g.tickets().are(0), asksForJobs.are(0), g.withSeries("fettle_ticket", lostPort.Reason).are(0), g.rebooted().none())
+		g.endJobs(0)
+		g.within(repairTime, g.rebooted().are(0), g.closed().are(1), g.tickets().none())
+	})
+}
+
 func TestFleetListsTheOpenNodesOfAStormInOneNotification(t *testing.T) {
 	t.Parallel()
 	tier.Integration(t)

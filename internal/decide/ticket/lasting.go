@@ -27,7 +27,7 @@ func Lasting(h maintenance.Health, history []*fettlev1alpha1.Maintenance, now ti
 		if now.Before(due) || !needsPerson(h, c) || view.WasTakenOut(h.Node, history, due, now) {
 			continue
 		}
-		if !slices.ContainsFunc(history, func(m *fettlev1alpha1.Maintenance) bool { return isAbout(m, h, c) && proceeds(m, history, now) }) {
+		if !slices.ContainsFunc(history, func(m *fettlev1alpha1.Maintenance) bool { return isAbout(m, h, c) && proceeds(m, c, history, now) }) {
 			faults = append(faults, c)
 		}
 	}
@@ -68,11 +68,14 @@ var (
 	stops = []planner.Reason{planner.PolicyPaused, planner.PolicyHalted, planner.Halted, planner.FleetPaused, planner.FleetStopped}
 )
 
-// proceeds reports whether an unfinished repair runs, or waits only for a slot or for jobs.
-func proceeds(m *fettlev1alpha1.Maintenance, history []*fettlev1alpha1.Maintenance, now time.Time) bool {
+// proceeds reports whether an unfinished repair runs, or waits only for a slot or for jobs that the fault lets finish.
+func proceeds(m *fettlev1alpha1.Maintenance, fault fettlev1alpha1.HostCheck, history []*fettlev1alpha1.Maintenance, now time.Time) bool {
+	jobsFinish := !builtin.Reason(fault.Reason).MayHangJobs()
 	switch reason := waitOf(m); {
+	case AwaitsJobs(m) && !jobsFinish:
+		return false
 	case reason == planner.SharedCause && maintenance.FinishesJobs(m): // its trial waits for jobs too
-		return now.Sub(m.CreationTimestamp.Time) < LongWait
+		return jobsFinish && now.Sub(m.CreationTimestamp.Time) < LongWait
 	case reason.KeepsJobs(): // the job of a broken node may hang
 		return false
 	case m.Active():
@@ -90,7 +93,12 @@ func proceeds(m *fettlev1alpha1.Maintenance, history []*fettlev1alpha1.Maintenan
 // AwaitsSlotOrJobs reports whether a waiting repair starts without a person.
 func AwaitsSlotOrJobs(m *fettlev1alpha1.Maintenance) bool {
 	reason := waitOf(m)
-	return reason == "" || reason == planner.NonInterruptPodsRunning || slices.Contains(slotWaits, reason)
+	return reason == "" || AwaitsJobs(m) || slices.Contains(slotWaits, reason)
+}
+
+// AwaitsJobs reports whether a Maintenance waits for the jobs of its node to end.
+func AwaitsJobs(m *fettlev1alpha1.Maintenance) bool {
+	return waitOf(m) == planner.NonInterruptPodsRunning
 }
 
 func waitOf(m *fettlev1alpha1.Maintenance) planner.Reason {

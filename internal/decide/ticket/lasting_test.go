@@ -18,6 +18,7 @@ var noon = time.Date(2026, 1, 1, 12, 0, 0, 0, time.UTC)
 // Checks of a Host.
 const (
 	lostGPU    = "{check: gpu-devices, reason: GPULost, status: fatal, class: Broken}"
+	lostPort   = "{check: infiniband, reason: InfiniBandPortLost, status: fatal, class: NeedsService}"
 	failedFan  = "{check: bmc, reason: FanFailed, status: degraded, class: NeedsService}"
 	wornGPU    = "{check: gpu-memory, reason: RowRemapFailed, status: fatal, class: Broken}"
 	notDriven  = "{check: gpu-driver, reason: GPUNotDriven, status: fatal, class: NotHardware, condition: fettle.dev/GPUReady}"
@@ -98,7 +99,11 @@ func TestLastingFault(t *testing.T) {
 		"its repair runs":                     {check: lostGPU, repair: parts{repairsGPU, started}},
 		"its repair is paused after a step":   {check: lostGPU, repair: parts{repairsGPU, started, waitsFor("PolicyPaused")}, want: true},
 		"its repair waits for a slot":         {check: lostGPU, repair: parts{repairsGPU, waitsFor("MaxPerHour")}},
-		"its repair waits for jobs":           {check: lostGPU, repair: parts{repairsGPU, waitsFor("NonInterruptPodsRunning")}},
+		"its repair waits for jobs":           {check: failedFan, repair: parts{repairsGPU, finishesJobs, waitsFor("NonInterruptPodsRunning")}},
+		"jobs may hang on a lost GPU":         {check: lostGPU, repair: parts{repairsGPU, waitsFor("NonInterruptPodsRunning")}, want: true},
+		"jobs may hang on a lost port":        {check: lostPort, repair: parts{repairsGPU, finishesJobs, waitsFor("NonInterruptPodsRunning")}, want: true},
+		"jobs may hang during a trial":        {check: lostPort, repair: parts{repairsGPU, finishesJobs, inIncident, waitsFor("SharedCause")}, want: true},
+		"a lost port waits for a slot":        {check: lostPort, repair: parts{repairsGPU, finishesJobs, waitsFor("MaxActive")}},
 		"its repair waits for approval":       {check: lostGPU, repair: parts{repairsGPU, waitsFor("Approval")}, want: true},
 		"a storm keeps its jobs":              {check: lostGPU, repair: parts{repairsGPU, waitsFor("Storm")}, want: true},
 		"an incident has no cure":             {check: lostGPU, repair: parts{repairsGPU, inIncident, waitsFor("SharedCause")}, want: true},

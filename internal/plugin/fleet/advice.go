@@ -46,6 +46,8 @@ func agentCommandFor(c *fettlev1alpha1.HostCheck) (when string, args []string) {
 type treatment struct {
 	// failed are the steps that have not cured the node, and pending those that run or will run.
 	failed, pending []fettlev1alpha1.StepAction
+	// awaitsJobs is true if a repair starts only when the node's jobs have ended.
+	awaitsJobs bool
 }
 
 func treatmentOf(history []*fettlev1alpha1.Maintenance) (t treatment) {
@@ -56,6 +58,9 @@ func treatmentOf(history []*fettlev1alpha1.Maintenance) (t treatment) {
 		}
 		if m.Active() || maintenance.WaitsClosed(m) && ticket.AwaitsSlotOrJobs(m) {
 			t.pending = append(t.pending, Steps(&m.Spec)...)
+		}
+		if m.Spec.Repair != nil && !m.Finished() && ticket.AwaitsJobs(m) {
+			t.awaitsJobs = true
 		}
 	}
 	return t
@@ -77,6 +82,11 @@ func failedSteps(m *fettlev1alpha1.Maintenance) (actions []fettlev1alpha1.StepAc
 	return actions
 }
 
+// mayWaitInVain reports whether a repair waits for jobs that a fault may have made hang.
+func (t treatment) mayWaitInVain(reason string) bool {
+	return t.awaitsJobs && builtin.Reason(reason).MayHangJobs()
+}
+
 // advise returns what is left for a person to do about a reason, and how to diagnose it. Either can be empty.
 func (t treatment) advise(reason string) (action, diagnosis string) {
 	r := builtin.Reason(reason)
@@ -85,6 +95,8 @@ func (t treatment) advise(reason string) (action, diagnosis string) {
 		return r.Remedy.Step != "" && (step == r.Remedy.Step || maintenance.Reboots(step))
 	}
 	switch {
+	case t.mayWaitInVain(reason):
+		action = "end the node's jobs if they hang, because the repair waits for them" + text.Prefixed("; if the fault stays, ", r.Action)
 	case slices.ContainsFunc(t.pending, isRemedy):
 		action = "wait for the Maintenance" + text.Prefixed("; if the fault stays, ", r.Action)
 	case slices.ContainsFunc(t.failed, isRemedy):

@@ -29,6 +29,7 @@ const (
 	awaitsTechnician   = "technician"
 	awaitsVerification = "verification"
 	awaitsProvider     = "provider"
+	awaitsPods         = "pods"
 )
 
 // Ticket is what a technician or a cloud provider needs to repair a node.
@@ -239,7 +240,7 @@ func (o *Objects) Ticket(node, only string, hints Hints) Ticket {
 		} else if since := o.deadSince(health, history); !since.IsZero() && only == "" {
 			t.addDeath(since)
 		} else if faults := o.lastingFaults(health, history); len(faults) > 0 && only == "" {
-			t.addLasting(faults, health)
+			t.addLasting(faults, health, history)
 		}
 		o.addHandover(&t, health.Node, history, hints.forTechnician())
 		t.addFaultCommands(health, history, hints.forTechnician())
@@ -446,7 +447,7 @@ func awaitedBy(quarantines []*fettlev1alpha1.Maintenance) string {
 		switch {
 		case isVerifying(m):
 		case m.Status.Reason == maintenance.DrainTimedOut:
-			awaited = "pods"
+			awaited = awaitsPods
 		default:
 			return awaitsTechnician
 		}

@@ -18,9 +18,12 @@ func (o *Objects) lastingFaults(health maintenance.Health, history []*fettlev1al
 }
 
 // addLasting makes the result of lastingFaults the open faults of a node.
-func (t *Ticket) addLasting(faults []fettlev1alpha1.HostCheck, health maintenance.Health) {
+func (t *Ticket) addLasting(faults []fettlev1alpha1.HostCheck, health maintenance.Health, history []*fettlev1alpha1.Maintenance) {
 	t.FaultySince = faults[0].Since.Time
 	t.WaitsFor = awaitsTechnician
+	if treatmentOf(history).mayWaitInVain(faults[0].Reason) {
+		t.WaitsFor = awaitsPods
+	}
 	for _, c := range faults {
 		named := parts.Named(health.Hardware(), c.Subjects)
 		t.OpenFaults = append(t.OpenFaults, OpenFault{c.Reason, named, c.Subjects})
