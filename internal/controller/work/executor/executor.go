@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"github.com/go-logr/logr"
-	corev1 "k8s.io/api/core/v1"
 	policyv1 "k8s.io/api/policy/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
@@ -60,7 +59,7 @@ type Executor struct {
 	admissions admissionStore
 	evictions  *evictionStore
 	drainer    *drain.Drainer
-	pods       *follow.Lists[corev1.Pod]
+	pods       follow.PodLists
 	// budgets are never released, because they are few. A watch that no node needs is not renewed.
 	budgets *follow.Lists[policyv1.PodDisruptionBudget]
 	// drainSlots limits the number of concurrent drains. background tracks the running goroutines.

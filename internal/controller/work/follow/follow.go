@@ -33,13 +33,13 @@ const (
 	retryDelay = 5 * time.Second
 )
 
-// Lists follows lists of objects of the type T, such as corev1.Pod. It is safe for concurrent use.
+// Lists follows lists of objects, and keeps a T for each. It is safe for concurrent use.
 type Lists[T any] struct {
 	Client client.WithWatch
 	// Select returns an empty list, and the option that selects the objects for a key.
 	Select func(key string) (client.ObjectList, client.ListOption)
 	// Trim returns what is kept of an object, which it may modify.
-	Trim func(*T) T
+	Trim func(runtime.Object) T
 	// Wake schedules the reconcile of a node.
 	Wake func(node string)
 
@@ -70,7 +70,7 @@ func (l *Lists[T]) Get(ctx context.Context, key, node string) ([]T, error) {
 
 	fresh, version, err := l.read(ctx, key)
 	if err != nil {
-		return nil, fmt.Errorf("list %T of %s: %w", *new(T), key, err)
+		return nil, err
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -100,11 +100,11 @@ func (l *Lists[T]) subscribe(to *list[T], node string) []T {
 func (l *Lists[T]) read(ctx context.Context, key string) (_ *list[T], version string, _ error) {
 	objects, selection := l.Select(key)
 	if err := l.Client.List(ctx, objects, selection); err != nil {
-		return nil, "", err
+		return nil, "", fmt.Errorf("read the %T of %s: %w", objects, key, err)
 	}
 	fresh := &list[T]{items: map[string]T{}, nodes: sets.New[string]()}
 	return fresh, objects.GetResourceVersion(), apimeta.EachListItem(objects, func(o runtime.Object) error {
-		fresh.items[nameOf(o)] = l.Trim(any(o).(*T))
+		fresh.items[nameOf(o)] = l.Trim(o)
 		return nil
 	})
 }
@@ -152,7 +152,7 @@ func (l *Lists[T]) apply(to *list[T], event watch.Event) {
 	if event.Type == watch.Deleted {
 		delete(to.items, nameOf(event.Object))
 	} else {
-		to.items[nameOf(event.Object)] = l.Trim(any(event.Object).(*T))
+		to.items[nameOf(event.Object)] = l.Trim(event.Object)
 	}
 	l.wake(to)
 }

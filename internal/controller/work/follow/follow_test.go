@@ -50,6 +50,11 @@ func testPods(t *testing.T, c client.WithWatch) {
 	}
 	must.NoError(t, c.Create(t.Context(), newPod("first", "a")))
 	shows("[first]")
+	live := newPod("first", "a")
+	must.NoError(t, c.Get(t.Context(), client.ObjectKeyFromObject(live), live))
+	if got, want := must.Value(pods.Get(t.Context(), "a", "a"))[0], trimPod(live); !reflect.DeepEqual(got, want) {
+		t.Errorf("got the pod %+v, want %+v", got, want)
+	}
 	wakes.Store(0)
 	must.NoError(t, c.Create(t.Context(), newPod("elsewhere", "b")))
 	must.NoError(t, c.Create(t.Context(), newPod("second", "a")))

@@ -1,21 +1,48 @@
 package follow
 
 import (
+	"context"
+	"fmt"
 	"slices"
 
 	corev1 "k8s.io/api/core/v1"
 	policyv1 "k8s.io/api/policy/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/runtime"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/fettle-dev/fettle/internal/decide/eviction"
 )
 
-// Pods returns Lists whose keys are node names.
-func Pods(c client.WithWatch, wake func(node string)) *Lists[corev1.Pod] {
-	return &Lists[corev1.Pod]{Client: c, Wake: wake, Trim: trimPod, Select: func(node string) (client.ObjectList, client.ListOption) {
+// PodLists follows the pods of nodes. It keeps them encoded as protobuf, which takes a fraction of the memory.
+type PodLists struct{ *Lists[[]byte] }
+
+// Pods returns PodLists whose keys are node names.
+func Pods(c client.WithWatch, wake func(node string)) PodLists {
+	return PodLists{&Lists[[]byte]{Client: c, Wake: wake, Trim: encodePod, Select: func(node string) (client.ObjectList, client.ListOption) {
 		return &corev1.PodList{}, client.MatchingFields{"spec.nodeName": node}
-	}}
+	}}}
+}
+
+// Get is like Lists.Get, but decodes the pods.
+func (l PodLists) Get(ctx context.Context, key, node string) ([]corev1.Pod, error) {
+	encoded, err := l.Lists.Get(ctx, key, node)
+	if err != nil {
+		return nil, err
+	}
+	pods := make([]corev1.Pod, len(encoded))
+	for i := range pods {
+		if err := pods[i].Unmarshal(encoded[i]); err != nil {
+			return nil, fmt.Errorf("decode a pod of node %s: %w", key, err)
+		}
+	}
+	return pods, nil
+}
+
+func encodePod(o runtime.Object) []byte {
+	pod := trimPod(o.(*corev1.Pod))
+	encoded, _ := pod.Marshal() // a pod always encodes
+	return encoded
 }
 
 // Budgets returns Lists whose keys are namespaces.
@@ -25,7 +52,8 @@ func Budgets(c client.WithWatch, wake func(node string)) *Lists[policyv1.PodDisr
 	}}
 }
 
-func trimBudget(budget *policyv1.PodDisruptionBudget) policyv1.PodDisruptionBudget {
+func trimBudget(o runtime.Object) policyv1.PodDisruptionBudget {
+	budget := o.(*policyv1.PodDisruptionBudget)
 	budget.ManagedFields = nil
 	return *budget
 }
