@@ -11,6 +11,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/component-helpers/scheduling/corev1/nodeaffinity"
 
+	"github.com/fettle-dev/fettle/internal/decide/nodelabels"
 	"github.com/fettle-dev/fettle/internal/decide/taints"
 	"github.com/fettle-dev/fettle/internal/decide/tolerations"
 )
@@ -192,10 +193,17 @@ func evaluateNewestRevision(title string, d daemonSet, current revision, pods []
 	return no("%s: pod %s has an older revision", title, old.name)
 }
 
+// selects reports whether the nodeSelector and the node affinity of a DaemonSet allow a node.
+func (d daemonSet) selects(node *corev1.Node) bool {
+	unpacked := *node
+	unpacked.Labels = nodelabels.Set(node.Labels).Unpack()
+	match, err := nodeaffinity.GetRequiredNodeAffinity(&corev1.Pod{Spec: d.placement}).Match(&unpacked)
+	return err == nil && match
+}
+
 // explainMissingPod returns the likely reason why a node has no pod of a DaemonSet.
 func explainMissingPod(d daemonSet, node *corev1.Node, comparison tolerations.Comparison) string {
-	match, err := nodeaffinity.GetRequiredNodeAffinity(&corev1.Pod{Spec: d.placement}).Match(node)
-	if err != nil || !match {
+	if !d.selects(node) {
 		return "its nodeSelector or node affinity excludes the node"
 	}
 	// The DaemonSet controller adds tolerations for the built-in node taints.

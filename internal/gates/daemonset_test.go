@@ -9,10 +9,12 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	"github.com/fettle-dev/fettle/internal/decide/nodelabels"
 	"github.com/fettle-dev/fettle/internal/decide/tolerations"
 )
 
 func TestEvaluateDaemonSet(t *testing.T) {
+	withGPU := map[string]string{"feature.node.kubernetes.io/pci-10de.present": "true"}
 	gpuNodes := corev1.PodSpec{NodeSelector: map[string]string{"gpu": "yes"}}
 	outOfRack1 := corev1.PodSpec{Affinity: &corev1.Affinity{NodeAffinity: &corev1.NodeAffinity{RequiredDuringSchedulingIgnoredDuringExecution: &corev1.NodeSelector{
 		NodeSelectorTerms: []corev1.NodeSelectorTerm{{MatchExpressions: []corev1.NodeSelectorRequirement{{Key: "rack", Operator: "NotIn", Values: []string{"1"}}}}},
@@ -72,6 +74,10 @@ func TestEvaluateDaemonSet(t *testing.T) {
 		{name: "no pod on an eligible node", want: "False", wantMessage: "the pod has not been created or scheduled yet"},
 		{name: "no pod because the node lacks the label", set: daemonSet{placement: gpuNodes}, want: "False", wantMessage: "nodeSelector or node affinity"},
 		{name: "no pod although the node has the label", set: daemonSet{placement: gpuNodes}, labels: map[string]string{"gpu": "yes"}, want: "False", wantMessage: "scheduled yet"},
+		{
+			name: "no pod although the cached node has the packed label", set: daemonSet{placement: corev1.PodSpec{NodeSelector: withGPU}},
+			labels: nodelabels.Pack(withGPU, strings.Clone), want: "False", wantMessage: "scheduled yet",
+		},
 		{name: "no pod because the affinity excludes the node", set: daemonSet{placement: outOfRack1}, labels: map[string]string{"rack": "1"}, want: "False", wantMessage: "nodeSelector or node affinity"},
 		{name: "a ready pod counts after the node has lost the label", set: daemonSet{placement: gpuNodes}, pods: []pod{{name: "a", hash: "new", ready: true}}, want: "True"},
 		{name: "no pod because the rule's taint is not tolerated", taints: []corev1.Taint{held}, want: "False", wantMessage: "do not tolerate taint readiness.k8s.io/gpu=pending:NoSchedule"},

@@ -8,7 +8,6 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime"
-	"k8s.io/component-helpers/scheduling/corev1/nodeaffinity"
 
 	readinessv1alpha1 "github.com/fettle-dev/fettle/api/readiness/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/decide/objectstatus"
@@ -66,11 +65,9 @@ func sameVerdict(a, b verdict) bool {
 
 // desiredOn returns how many of the nodes count in the DaemonSet's desiredNumberScheduled.
 func (d daemonSet) desiredOn(nodes []*corev1.Node, comparison tolerations.Comparison) (count int) {
-	affinity := nodeaffinity.GetRequiredNodeAffinity(&corev1.Pod{Spec: d.placement})
 	for _, node := range nodes {
-		selected, err := affinity.Match(node)
 		_, blocked := tolerations.BlockingTaint(d.placement.Tolerations, slices.DeleteFunc(slices.Clone(node.Spec.Taints), daemonsTolerate), comparison)
-		if err == nil && selected && !blocked {
+		if !blocked && d.selects(node) {
 			count++
 		}
 	}

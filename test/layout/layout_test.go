@@ -2,7 +2,11 @@
 package layout_test
 
 import (
+	"io/fs"
+	"os"
 	"os/exec"
+	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -102,6 +106,28 @@ func TestPluginNeedsNoStateFilesOnOtherSystems(t *testing.T) {
 		cmd.Env = append(cmd.Environ(), "GOOS="+system)
 		if out, err := cmd.CombinedOutput(); err != nil || strings.Contains(string(out), module+"internal/statefile") {
 			t.Errorf("on %s, the plugin depends on internal/statefile, or go list failed: %v", system, err)
+		}
+	}
+}
+
+// A labels.Set of a cached Node would compile, and lack the packed labels.
+func TestControllerSelectsNodesThroughNodeLabels(t *testing.T) {
+	conversion := regexp.MustCompile(`\blabels\.Set\(([^()]*)\)`)
+	check := func(path string, _ fs.DirEntry, err error) error {
+		if err != nil || !strings.HasSuffix(path, ".go") || strings.HasSuffix(path, "_test.go") {
+			return err
+		}
+		source, err := os.ReadFile(path)
+		for _, found := range conversion.FindAllStringSubmatch(string(source), -1) {
+			if found[1] != "pod.Labels" {
+				t.Errorf("%s has %s; use nodelabels.Set for a Node", path, found[0])
+			}
+		}
+		return err
+	}
+	for _, tree := range []string{"controller", "decide", "gates"} {
+		if err := filepath.WalkDir(filepath.Join("../../internal", tree), check); err != nil {
+			t.Fatal(err)
 		}
 	}
 }

@@ -9,18 +9,6 @@ import (
 	"github.com/fettle-dev/fettle/internal/controller/intern"
 )
 
-// internLabels returns a copy of labels with shared keys and values.
-func internLabels(labels map[string]string) map[string]string {
-	if labels == nil {
-		return nil
-	}
-	out := make(map[string]string, len(labels))
-	for key, value := range labels {
-		out[intern.String(key)] = intern.String(value)
-	}
-	return out
-}
-
 var resourceLists intern.Table[corev1.ResourceList]
 
 // internResources returns an equal list that other nodes may share.

@@ -9,6 +9,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
+	"github.com/fettle-dev/fettle/internal/decide/nodelabels"
 	"github.com/fettle-dev/fettle/internal/jsonpatch"
 )
 
@@ -79,7 +80,9 @@ func buildPatch(node *corev1.Node, change Change) ([]byte, error) {
 	}
 
 	ops.merge(annotationsPath, node.Annotations, change.Annotations)
-	ops.merge(labelsPath, node.Labels, change.Labels)
+	if len(change.Labels) > 0 {
+		ops.merge(labelsPath, nodelabels.Set(node.Labels).Unpack(), change.Labels)
+	}
 	if change.Unschedulable != nil {
 		ops.cordon(node.Spec.Unschedulable, *change.Unschedulable)
 	}

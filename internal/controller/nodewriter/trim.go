@@ -14,6 +14,7 @@ import (
 	readinessv1alpha1 "github.com/fettle-dev/fettle/api/readiness/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/controller/intern"
 	"github.com/fettle-dev/fettle/internal/decide/capacity"
+	"github.com/fettle-dev/fettle/internal/decide/nodelabels"
 	"github.com/fettle-dev/fettle/internal/decide/nodemeta"
 	"github.com/fettle-dev/fettle/internal/decide/planner"
 )
@@ -22,8 +23,8 @@ import (
 // whether the map exists. All nodes share it, so it must not be modified.
 var placeholderAnnotations = map[string]string{"fettle.dev/others": ""}
 
-// Trim is a cache transform that keeps only the Node fields that decisions read: identity, labels, the annotations
-// of isRead, Karpenter's finalizer, taints, the cordon, the boot ID, the versions of the kubelet and the runtime,
+// Trim is a cache transform that keeps only the Node fields that decisions read: identity, packed labels, the
+// annotations of isRead, Karpenter's finalizer, taints, the cordon, the boot ID, the versions of the kubelet and the runtime,
 // allocatable resources, and the capacity while a GPU is unhealthy. Of conditions it keeps the type,
 // status, times, and the reasons that the controller acts on or counts. Apart from heartbeat times, which only show liveness, two
 // trimmed versions of a node differ only in fields that can affect a decision. Other objects are returned unchanged.
@@ -40,7 +41,7 @@ func Trim(obj any) (any, error) {
 			ResourceVersion:   node.ResourceVersion,
 			CreationTimestamp: node.CreationTimestamp,
 			DeletionTimestamp: node.DeletionTimestamp,
-			Labels:            internLabels(node.Labels),
+			Labels:            nodelabels.Pack(node.Labels, intern.String),
 			Annotations:       trimAnnotations(node.Annotations),
 		},
 		Spec: corev1.NodeSpec{Taints: node.Spec.Taints, Unschedulable: node.Spec.Unschedulable},

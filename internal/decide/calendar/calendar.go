@@ -13,6 +13,7 @@ import (
 	"k8s.io/apimachinery/pkg/labels"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/decide/nodelabels"
 )
 
 // Calendar has parsed windows and freezes. The zero value is always open.
@@ -62,9 +63,9 @@ func (c Calendar) Empty() bool { return len(c.windows)+len(c.freezes) == 0 }
 
 // At returns a function that evaluates the calendar for the labels of a node. It evaluates each combination of windows and
 // freezes once, and is not safe for concurrent use.
-func (c Calendar) At(now time.Time) func(node labels.Set) State {
+func (c Calendar) At(now time.Time) func(node nodelabels.Set) State {
 	known := map[string]State{}
-	return func(node labels.Set) State {
+	return func(node nodelabels.Set) State {
 		var own Calendar
 		key := ""
 		for _, w := range c.windows {
@@ -87,7 +88,7 @@ func (c Calendar) At(now time.Time) func(node labels.Set) State {
 }
 
 // Frozen reports whether a freeze covers a node, and when the next one starts or ends. That time is zero if none does.
-func (c Calendar) Frozen(node labels.Set, now time.Time) (frozen bool, changes time.Time) {
+func (c Calendar) Frozen(node nodelabels.Set, now time.Time) (frozen bool, changes time.Time) {
 	for _, f := range c.freezes {
 		if !now.Before(f.until) || !f.selector.Matches(node) {
 			continue

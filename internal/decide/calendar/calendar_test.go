@@ -6,10 +6,10 @@ import (
 	"time"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/labels"
 	"pgregory.net/rapid"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/decide/nodelabels"
 	"github.com/fettle-dev/fettle/test/property"
 )
 
@@ -64,7 +64,7 @@ func TestState(t *testing.T) {
 		{name: "a freeze ends within a window", windows: saturday, freezes: freezes{newFreeze("2026-12-23T00:00", "2027-01-03T00:00")}, now: "2027-01-02T23:00", changes: "2027-01-03T00:00"},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
-			got := New(tc.windows, tc.freezes).At(at(tc.now))(labels.Set{"pool": "gpu"})
+			got := New(tc.windows, tc.freezes).At(at(tc.now))(nodelabels.Set{"pool": "gpu"})
 			if (got.Closed == "") != tc.open || !got.Changes.Equal(at(tc.changes)) {
 				t.Errorf("got %+v, want open %t until %s", got, tc.open, tc.changes)
 			}

@@ -11,6 +11,7 @@ import (
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/decide/hoststatus"
+	"github.com/fettle-dev/fettle/internal/decide/nodelabels"
 	"github.com/fettle-dev/fettle/internal/decide/nodemeta"
 	"github.com/fettle-dev/fettle/internal/decide/parts"
 	"github.com/fettle-dev/fettle/internal/text"
@@ -82,7 +83,7 @@ func (v *view) cannotLabel(step *fettlev1alpha1.ProviderStep) string {
 		return "the hosts of an incident are not reported one by one; open one support case for all"
 	}
 	node := v.Health.Node
-	isSet := node.Labels[step.Label] == step.Value && !nodemeta.HasOwnRequest(node, step.Label)
+	isSet := nodelabels.Set(node.Labels).Get(step.Label) == step.Value && !nodemeta.HasOwnRequest(node, step.Label)
 	if isSet && v.Foreign == "" {
 		return fmt.Sprintf("the Node already has the label %s=%s; if that request is over, run: kubectl label node %s %[1]s-", step.Label, step.Value, node.Name)
 	}

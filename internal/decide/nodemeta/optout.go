@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"maps"
 
+	"github.com/fettle-dev/fettle/internal/decide/nodelabels"
 	"github.com/fettle-dev/fettle/internal/decide/racks"
 )
 
@@ -44,7 +45,9 @@ func (d *decisionBuilder) setOptOuts(w *Disruption) {
 	if reason := d.slurmReason(w); reason != "" {
 		annotations[SlurmReasonAnnotation] = reason
 	}
-	d.override(OptOutRecord, &d.Labels, d.node.Labels, labels)
+	if len(labels) > 0 || d.node.Annotations[OptOutRecord] != "" { // spare other nodes the unpacking
+		d.override(OptOutRecord, &d.Labels, nodelabels.Set(d.node.Labels).Unpack(), labels)
+	}
 	d.override(OptOutAnnotationRecord, &d.Annotations, d.node.Annotations, annotations)
 }
 

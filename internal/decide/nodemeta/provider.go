@@ -8,6 +8,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/decide/nodelabels"
 )
 
 // ProviderRecord is the annotation with the node's last ProviderRequest. It is written with the label and outlasts it, so that
@@ -44,13 +45,13 @@ func ProviderRequestOf(node *corev1.Node) ProviderRequest {
 // HasOwnRequest reports whether a label of a node has the value that a provider step has given it.
 func HasOwnRequest(node *corev1.Node, label string) bool {
 	r := ProviderRequestOf(node)
-	return r.Open && r.Label == label && node.Labels[label] == r.Value
+	return r.Open && r.Label == label && nodelabels.Set(node.Labels).Get(label) == r.Value
 }
 
 // Make returns the changes that make the request. fault is the value of its annotation.
 func (r ProviderRequest) Make(node *corev1.Node, fault string) Decision {
 	r.Open = true
-	if was, had := node.Labels[r.Label]; had {
+	if was, had := nodelabels.Set(node.Labels).Lookup(r.Label); had {
 		r.Was = &was
 	}
 	return Decision{Labels: map[string]*string{r.Label: &r.Value}, Annotations: r.annotations(&fault)}

@@ -9,6 +9,7 @@ import (
 	"k8s.io/apimachinery/pkg/labels"
 
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/decide/nodelabels"
 )
 
 // Layout divides the nodes of a NodeWright into compartments. The last compartment holds the nodes that no other
@@ -98,7 +99,7 @@ func withLimits(s Strategy, l nodewrightv1alpha1.BatchLimits) *Strategy {
 }
 
 // Assign returns the compartment index for each node, based on its labels.
-func (l Layout) Assign(nodes []labels.Set) []int {
+func (l Layout) Assign(nodes []nodelabels.Set) []int {
 	candidates := make([][]int, len(nodes))
 	matched := make([]int, len(l.Compartments))
 	for c, selector := range l.selectors {

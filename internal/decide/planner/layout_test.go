@@ -7,9 +7,9 @@ import (
 	"time"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/labels"
 
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/decide/nodelabels"
 	"github.com/fettle-dev/fettle/internal/decide/planner"
 )
 
@@ -29,7 +29,7 @@ func TestMissingPolicyFreezesBatches(t *testing.T) {
 	if got := strings.Join(names, " "); got != "batch inference "+nodewrightv1alpha1.DefaultCompartment {
 		t.Errorf("got compartments %s", got)
 	}
-	at := l.Assign([]labels.Set{{"a": "b"}})[0]
+	at := l.Assign([]nodelabels.Set{{"a": "b"}})[0]
 	if at != 2 || l.Resolve(at, "inference") != 1 || l.Resolve(at, "gone") != 2 || l.Resolve(at, "") != 2 {
 		t.Errorf("node is assigned to %d and resolves to %d, want 2 and 1", at, l.Resolve(at, "inference"))
 	}
@@ -73,9 +73,9 @@ func TestNodesBelongToTheSafestCompartment(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	nodes := []labels.Set{}
+	nodes := []nodelabels.Set{}
 	for _, keys := range []string{"", "doubles", "doubles grows", "grows half", "half two", "two also-two", "half", "half", "half", "half"} {
-		set := labels.Set{}
+		set := nodelabels.Set{}
 		for key := range strings.FieldsSeq(keys) {
 			set[key] = ""
 		}
@@ -118,7 +118,7 @@ func TestNewLayoutWithoutPolicy(t *testing.T) {
 	if err != nil || len(l.Compartments) != 1 || l.Compartments[0].Name != "__default__" || *l.Compartments[0].Percent != 10 || l.Compartments[0].Strategy != nil {
 		t.Errorf("%+v (%v)", l, err)
 	}
-	if got := l.Assign([]labels.Set{nil, {"a": "b"}}); fmt.Sprint(got) != "[0 0]" {
+	if got := l.Assign([]nodelabels.Set{nil, {"a": "b"}}); fmt.Sprint(got) != "[0 0]" {
 		t.Error(got)
 	}
 }

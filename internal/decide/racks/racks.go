@@ -8,6 +8,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/decide/nodelabels"
 )
 
 // Annotation has the last label that named the node's rack, as KEY=VALUE. It is absent without wholeRacks.
@@ -39,7 +40,7 @@ func ByKey(node *corev1.Node, key string) string {
 	if recordedKey != key {
 		recorded = ""
 	}
-	rack := node.Labels[key]
+	rack := nodelabels.Set(node.Labels).Get(key)
 	cluster, cliqueIsZero := strings.CutSuffix(rack, ".0")
 	lostClique := cliqueIsZero && strings.HasPrefix(recorded, cluster+".")
 	if rack == "" || strings.HasPrefix(rack, noFabric) || lostClique {

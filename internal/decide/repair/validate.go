@@ -11,6 +11,7 @@ import (
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/decide/maintenance"
+	"github.com/fettle-dev/fettle/internal/decide/nodelabels"
 	"github.com/fettle-dev/fettle/internal/decide/planner"
 )
 
@@ -68,6 +69,6 @@ func Selector(spec *fettlev1alpha1.RepairPolicySpec) func(*corev1.Node) bool {
 		roles := planner.ControlPlaneRoles(node.Labels)
 		eligible := len(roles) == 0 || slices.ContainsFunc(requirements, func(r labels.Requirement) bool { return slices.Contains(roles, r.Key()) })
 		excluded := nodewrightv1alpha1.IsIgnored(node.Labels) || node.Labels[excludeLabel] == "true"
-		return eligible && !excluded && selector.Matches(labels.Set(node.Labels))
+		return eligible && !excluded && selector.Matches(nodelabels.Set(node.Labels))
 	}
 }

@@ -12,6 +12,7 @@ import (
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/decide/hoststatus"
+	"github.com/fettle-dev/fettle/internal/decide/nodelabels"
 	"github.com/fettle-dev/fettle/internal/decide/parts"
 )
 
@@ -34,7 +35,7 @@ func Compile(s *fettlev1alpha1.Silence) Compiled {
 
 // Selects reports whether the Silence is for a node. It ignores the time.
 func (c Compiled) Selects(node *corev1.Node) bool {
-	return c.Spec.NodeName == node.Name || c.Invalid == nil && c.selector.Matches(labels.Set(node.Labels))
+	return c.Spec.NodeName == node.Name || c.Invalid == nil && c.selector.Matches(nodelabels.Set(node.Labels))
 }
 
 // For returns the value of Host.spec.silences for a node. The first entry expires first.

@@ -5,6 +5,8 @@ import (
 
 	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apimachinery/pkg/selection"
+
+	"github.com/fettle-dev/fettle/internal/decide/nodelabels"
 )
 
 // index finds the rules that may select a node, using the node's labels. Each rule is indexed under one label that its
@@ -67,7 +69,7 @@ func requiredLabel(selector labels.Selector) (key string, values []string, ok bo
 }
 
 // candidates returns the positions of the rules that may select a node with these labels, in ascending order.
-func (x index) candidates(of map[string]string) []int {
+func (x index) candidates(of nodelabels.Set) []int {
 	found := slices.Clone(x.rest)
 	take := func(k indexedKey, value string) {
 		found = append(found, k.present...)
@@ -75,12 +77,12 @@ func (x index) candidates(of map[string]string) []int {
 	}
 	if len(x.byKey) < len(of) { // rules usually use fewer labels than a node has
 		for key, k := range x.byKey {
-			if value, there := of[key]; there {
+			if value, there := of.Lookup(key); there {
 				take(k, value)
 			}
 		}
 	} else {
-		for key, value := range of {
+		for key, value := range of.Unpack() {
 			if k, there := x.byKey[key]; there {
 				take(k, value)
 			}

@@ -14,6 +14,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/validation"
 
 	readinessv1alpha1 "github.com/fettle-dev/fettle/api/readiness/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/decide/nodelabels"
 )
 
 // ID identifies a taint as Kubernetes does: by key and effect, without the value.
@@ -181,7 +182,7 @@ func (r *Rule) HasLimit() bool { return r.MaxTainted != nil || r.PerFault }
 
 // Selects reports whether the rule's selector matches the node.
 func (r *Rule) Selects(node *corev1.Node) bool {
-	return r.selector.Matches(labels.Set(node.Labels))
+	return r.selector.Matches(nodelabels.Set(node.Labels))
 }
 
 // Tainted reports whether the node has all taints of the rule, regardless of who set them.

@@ -8,6 +8,7 @@ import (
 	"k8s.io/apimachinery/pkg/labels"
 
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/decide/nodelabels"
 	"github.com/fettle-dev/fettle/internal/decide/nodemeta"
 	"github.com/fettle-dev/fettle/internal/decide/observed"
 	"github.com/fettle-dev/fettle/internal/decide/planner"
@@ -75,7 +76,7 @@ func (c *Cluster) Fleet(stillAdmitted func(*corev1.Node) bool) planner.Fleet {
 			c.DueAt(window.Changes)
 		}
 		if policy != nil {
-			f.Nodes[i].Domain = n.Labels[policy.TopologyKey]
+			f.Nodes[i].Domain = nodelabels.Set(n.Labels).Get(policy.TopologyKey)
 		}
 	}
 	c.addRacks(&f)

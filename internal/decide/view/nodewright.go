@@ -14,6 +14,7 @@ import (
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/decide/eviction"
+	"github.com/fettle-dev/fettle/internal/decide/nodelabels"
 	"github.com/fettle-dev/fettle/internal/decide/nodemeta"
 	"github.com/fettle-dev/fettle/internal/decide/planner"
 	"github.com/fettle-dev/fettle/internal/decide/status"
@@ -150,7 +151,7 @@ func (w *NodeWright) Selects(node *corev1.Node) bool {
 	if w.BadSelector {
 		return nodemeta.Cordoned(node, w.Object.Name)
 	}
-	return w.NodeSelector.Matches(labels.Set(node.Labels))
+	return w.NodeSelector.Matches(nodelabels.Set(node.Labels))
 }
 
 // policyMissing reports whether the NodeWright names a DeploymentPolicy that does not exist.

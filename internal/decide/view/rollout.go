@@ -5,9 +5,8 @@ import (
 	"slices"
 	"time"
 
-	"k8s.io/apimachinery/pkg/labels"
-
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/decide/nodelabels"
 	"github.com/fettle-dev/fettle/internal/decide/planner"
 )
 
@@ -76,7 +75,7 @@ func (c *Cluster) Rollout(w *NodeWright, rows []Row, batches map[string]planner.
 
 // compartmentsOf returns an index into the NodeWright's layout for each row.
 func (c *Cluster) compartmentsOf(w *NodeWright, rows []Row) []int {
-	sets := make([]labels.Set, len(rows))
+	sets := make([]nodelabels.Set, len(rows))
 	for i, row := range rows {
 		sets[i] = c.Nodes[row.Node].Labels
 	}

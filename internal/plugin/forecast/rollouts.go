@@ -8,10 +8,10 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
-	"k8s.io/apimachinery/pkg/labels"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/decide/calendar"
+	"github.com/fettle-dev/fettle/internal/decide/nodelabels"
 	"github.com/fettle-dev/fettle/internal/decide/nodemeta"
 	"github.com/fettle-dev/fettle/internal/decide/planner"
 	"github.com/fettle-dev/fettle/internal/decide/repair"
@@ -121,7 +121,7 @@ type simulation struct {
 	round   int
 	fleet   planner.Fleet
 	last    planner.Decision
-	windows func(labels.Set) calendar.State
+	windows func(nodelabels.Set) calendar.State
 	// maintained has the nodes with a Maintenance that is assumed to finish.
 	maintained map[string]bool
 }

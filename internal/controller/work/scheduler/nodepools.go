@@ -9,11 +9,11 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
-	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apimachinery/pkg/runtime"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/fettle-dev/fettle/internal/decide/newnodes"
+	"github.com/fettle-dev/fettle/internal/decide/nodelabels"
 	"github.com/fettle-dev/fettle/internal/decide/nodemeta"
 	"github.com/fettle-dev/fettle/internal/decide/status"
 	"github.com/fettle-dev/fettle/internal/decide/view"
@@ -25,7 +25,7 @@ const nodePoolInterval, nodePoolTimeout = time.Minute, 5 * time.Second
 // nodePool is a NodePool of Karpenter that has had a node of a NodeWright with autoTaintNewNodes.
 type nodePool struct {
 	// nodeLabels has the labels of such a node by NodeWright name. They outlast the node, which Karpenter soon removes.
-	nodeLabels map[string]labels.Set
+	nodeLabels map[string]nodelabels.Set
 	// problem is the result of newnodes.MissingStartupTaint.
 	problem  string
 	nextRead time.Time
@@ -62,7 +62,7 @@ func (p *pass) checkNodePools(ctx context.Context) map[string][]status.Note {
 func (p *pass) trackNodePools() {
 	pools := p.scheduler.nodePools
 	for _, pool := range pools {
-		maps.DeleteFunc(pool.nodeLabels, func(name string, set labels.Set) bool {
+		maps.DeleteFunc(pool.nodeLabels, func(name string, set nodelabels.Set) bool {
 			w := p.snapshot.ByName[name]
 			selects := autoTaints(w) && !w.BadSelector && w.NodeSelector.Matches(set)
 			return pool.problem == "" || !selects
@@ -79,7 +79,7 @@ func (p *pass) trackNodePools() {
 				continue
 			}
 			if pools[name] == nil {
-				pools[name] = &nodePool{nodeLabels: map[string]labels.Set{}}
+				pools[name] = &nodePool{nodeLabels: map[string]nodelabels.Set{}}
 			}
 			pools[name].nodeLabels[w.Object.Name] = node.Labels
 		}
