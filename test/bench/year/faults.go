@@ -8,20 +8,18 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/reasons"
 	"github.com/fettle-dev/fettle/test/fleet"
 	"github.com/fettle-dev/fettle/test/must"
 )
-
-// transientTime is the length of the longest fault that a reboot cures.
-const transientTime = time.Hour
 
 // fault is an incident on a machine.
 type fault struct {
 	incident
 	symptom
 	// node counts across all fleets.
-	node, slot               int
-	needsTwoParts, hangsJobs bool
+	node, slot                           int
+	needsTwoParts, hangsJobs, passesTest bool
 
 	// replaced is true after a replacement that has failed.
 	present, replaced bool
@@ -33,8 +31,10 @@ type fault struct {
 	// judgedFrom is the start of the report, or the end of its last storm.
 	judgedFrom time.Duration
 	// ticketDue is 0 unless the deadline of the ticket has started.
-	ticketDue   time.Duration
-	partArrives time.Duration
+	ticketDue time.Duration
+	// partArrives is set once the part is ordered.
+	ordered, rebootedByHand bool
+	partArrives             time.Duration
 	// These are true once the score has them.
 	keptOff, badReturn, leftOpen, lateTicket bool
 }
@@ -46,7 +46,39 @@ func (f *fault) endsWithBoot() bool {
 	return f.stopsJobs() && f.end-f.start <= transientTime && f.part.needsBoot() && !f.isRemembered()
 }
 
-func (f *fault) stopsHost() bool { return f.present && (!f.isHardware() || f.part == mainboard) }
+func (f *fault) partsNeeded() int {
+	if f.needsTwoParts {
+		return 2
+	}
+	return 1
+}
+
+// deliveryTime returns how long the next part takes from its order. The trace tells that only for a first part that was needed.
+func (f *fault) deliveryTime() time.Duration {
+	if f.replaced || f.isFalseAlarm() || !f.needsPart() {
+		return deliveryTime
+	}
+	return f.end - f.start
+}
+
+func (f *fault) getsNewSerial() bool { return f.part.hasSerial() && !f.isFalseAlarm() }
+
+// outlastsItsPart reports whether the agent remembers the fault until it is released.
+func (f *fault) outlastsItsPart() bool { return f.isRemembered() && !f.getsNewSerial() }
+
+func (f *fault) isOutage() bool { return !f.isHardware() && !f.isFalseAlarm() || f.part == mainboard }
+
+func (f *fault) stopsHost() bool { return f.present && f.isOutage() }
+
+func (f *fault) isDiagnosed() bool { return f.present && f.diagnosed }
+
+// isReportedBroken reports whether Fettle may evict sound jobs for the fault.
+func (f *fault) isReportedBroken() bool {
+	return f.reported && declared(f.check, f.finalReason()).Class == reasons.Broken
+}
+
+// seat returns the seat of its node that the fault affects.
+func (f *fault) seat() int { return f.slot * seatsOf(f.node) / gpusPerNode }
 
 // reasonAt returns what the check reports, or "".
 func (f *fault) reasonAt(now time.Duration) string {
@@ -62,12 +94,12 @@ func (f *fault) reasonAt(now time.Duration) string {
 func (m *machine) begin(f *fault) {
 	m.r.logf("%s fault %q begins", m.name, f.name())
 	f.present = true
-	f.partArrives = f.end
 	m.faults = append(m.faults, f)
 	if f.isHardware() {
 		m.r.score.of(f.faultType).faults++
 	}
 	m.showAfter(f, f.delay())
+	m.breakJobs()
 	m.updatePower()
 	m.after(f.end-f.start, func() { m.end(f) })
 }
@@ -81,10 +113,10 @@ func (m *machine) showAfter(f *fault, delay time.Duration) {
 }
 
 // load brings back the faults that a reboot has hidden.
-func (m *machine) load() {
-	for _, f := range m.faults {
-		if f.present && f.visible == never {
-			m.showAfter(f, f.hiddenFor)
+func (s *seat) load() {
+	for _, f := range s.m.faults {
+		if f.present && f.visible == never && s.has(f) {
+			s.m.showAfter(f, f.hiddenFor)
 		}
 	}
 }
@@ -126,7 +158,7 @@ func (m *machine) switchOff() {
 	m.off = true
 	m.r.skipper.Wake()
 	must.NoError(m.r.t, m.r.agents.KillNode(m.r.t.Context(), m.index))
-	m.endJob()
+	m.endJobs()
 }
 
 // boot starts the host in no time. The agent stays down until the present action has ended.
@@ -136,7 +168,7 @@ func (m *machine) boot() {
 	m.resetFaults()
 	go func() { _ = m.r.agents.RestoreNode(m.r.t.Context(), m.index) }() // it fails only when the replay ends
 	synctest.Wait()
-	m.endJob(client.GracePeriodSeconds(0))
+	m.endJobs(client.GracePeriodSeconds(0))
 }
 
 // booted applies the effects of any boot to the faults.
@@ -166,7 +198,7 @@ func (m *machine) resetFaults() {
 // report updates the agent's checks and missing devices.
 func (m *machine) report() {
 	ctx := m.r.t.Context()
-	m.breakJob()
+	m.breakJobs()
 	failing := m.failingChecks()
 	for _, f := range m.faults {
 		if !m.off && f.stopsJobs() && f.reasonAt(m.r.now()) == f.finalReason() {

@@ -1,8 +1,10 @@
 package year
 
 import (
+	"slices"
 	"time"
 
+	batchv1 "k8s.io/api/batch/v1"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -10,128 +12,201 @@ import (
 	"github.com/fettle-dev/fettle/test/must"
 )
 
-const (
-	shortestJob, longestJob = time.Hour, 48 * time.Hour
-	// One in largeOneIn jobs runs on largeJobNodes nodes for largeJobTime.
-	largeOneIn, largeJobNodes, largeJobTime = 200, 4, 14 * day
-	// A job on a broken GPU exits after crashTime, or hangs for hangTime.
-	crashTime, hangTime = time.Minute, 14 * day
-	// schedulingTime is how soon an idle node gets a job.
-	schedulingTime = 10 * time.Minute
-)
-
-var jobLabels = map[string]string{"job": "training"}
-
-// job has a pod on each of its machines, and ends when it loses one.
+// job has a pod on each of its seats, and ends when it loses one.
 type job struct {
-	size     int
-	machines []*machine
-	end      time.Duration
-	// broken is true once a broken GPU has stopped its progress.
-	broken bool
+	seats             []*seat
+	start, end        time.Duration
+	large, unselected bool
+	// broken is true once a fault has stopped its progress, and hung once people can see that.
+	broken, hung bool
 }
 
-// newJob draws a job. It takes the next nodes that become free.
-func (m *machine) newJob() *job {
-	if m.random.IntN(largeOneIn) == 0 {
-		return m.r.submit(largeJobNodes, largeJobTime)
+// group is the nodes that run large jobs together.
+type group struct {
+	*timetable
+	job *job
+}
+
+// seat is a node's GPUs, or a share of them, and runs one job at a time.
+type seat struct {
+	m         *machine
+	index     int
+	timetable *timetable
+
+	job *job
+	// scheduled is true while the start of a job is on the agenda.
+	scheduled bool
+	// pod is that of the job. It outlasts the job while it terminates.
+	pod *corev1.Pod
+}
+
+// seatsOf returns the number of seats of a node, which counts across all fleets. The first shared group is the third.
+func seatsOf(node int) int {
+	if node/groupSize%sharedOneIn == 2 {
+		return sharedSeats
 	}
-	return m.r.submit(1, between(m.random, shortestJob, longestJob))
+	return 1
 }
 
-func (r *replay) submit(size int, length time.Duration) *job {
-	j := &job{size: size}
-	r.endAfter(j, length)
+// share is the seat's part of its node.
+func (s *seat) share() float64 { return 1 / float64(len(s.m.seats)) }
+
+func (s *seat) has(f *fault) bool { return f.seat() == s.index }
+
+func (s *seat) takesJob() bool { return s.pod == nil && s.m.state.isOpen() && !s.m.off }
+
+func (s *seat) runsSoundJob() bool { return s.job != nil && !s.job.broken }
+
+func (m *machine) runsSoundJob() bool { return slices.ContainsFunc(m.seats, (*seat).runsSoundJob) }
+
+// idleTime returns for how long no job has made progress on the node.
+func (m *machine) idleTime() time.Duration { return m.r.now() - m.lastBusy }
+
+// nextJob returns the job that the timetables have for the seat now. A lost job starts again, on the nodes that are left.
+func (s *seat) nextJob() *job {
+	r, g := s.m.r, s.m.group
+	own := s.timetable.next(r.now())
+	if g == nil {
+		return r.submit(own)
+	}
+	large := g.next(r.now())
+	if r.now() < large.from {
+		own.to = min(own.to, large.from)
+		return r.submit(own)
+	}
+	if g.job == nil || g.job.broken || g.job.end <= r.now() {
+		g.job = r.submit(large)
+		g.job.large = true
+	}
+	return g.job
+}
+
+func (r *replay) submit(b booking) *job {
+	j := &job{start: r.now(), unselected: b.unselected}
+	r.endAt(j, b.to)
 	return j
 }
 
-// endAfter sets or moves the end of a job.
-func (r *replay) endAfter(j *job, delay time.Duration) {
-	j.end = r.now() + delay
-	r.at(j.end, func() {
-		for _, m := range j.machines {
-			if m.job == j && j.end == r.now() {
-				m.change(func() { m.endJob(client.GracePeriodSeconds(0)) })
+// endAt sets or moves the end of a job.
+func (r *replay) endAt(j *job, end time.Duration) {
+	j.end = end
+	r.at(end, func() {
+		for _, s := range j.seats {
+			if s.job == j && j.end == end {
+				s.m.change(func() { s.endJob(client.GracePeriodSeconds(0)) })
 			}
 		}
 	})
 }
 
-func (j *job) needsNode(now time.Duration) bool {
-	return j != nil && len(j.machines) < j.size && !j.broken && now < j.end
-}
-
-func (m *machine) takesJob() bool { return m.pod == nil && m.state.isOpen() && !m.off }
-
-func (m *machine) runsSoundJob() bool { return m.job != nil && !m.job.broken }
-
-// idleTime returns for how long no job has made progress on the node.
-func (m *machine) idleTime() time.Duration { return m.r.now() - m.lastBusy }
-
-func (m *machine) startJob() {
-	m.scheduled = false
-	if !m.takesJob() {
+func (s *seat) startJob() {
+	s.scheduled = false
+	if !s.takesJob() {
 		return
 	}
-	if !m.r.lastJob.needsNode(m.r.now()) {
-		m.r.lastJob = m.newJob()
-	}
-	m.job = m.r.lastJob
-	m.job.machines = append(m.job.machines, m)
-	m.pod = &corev1.Pod{
-		ObjectMeta: metav1.ObjectMeta{
-			Namespace: metav1.NamespaceDefault, GenerateName: "job-" + m.name + "-", Labels: jobLabels,
-			OwnerReferences: []metav1.OwnerReference{{APIVersion: "batch/v1", Kind: "Job", Name: "training", UID: "training", Controller: new(true)}},
-		},
-		Spec:   corev1.PodSpec{NodeName: m.name},
-		Status: corev1.PodStatus{Phase: corev1.PodRunning},
-	}
-	must.NoError(m.r.t, m.r.Create(m.r.t.Context(), m.pod))
-	m.state.hasJob = true
+	m := s.m
+	s.job = s.nextJob()
+	s.job.seats = append(s.job.seats, s)
+	s.pod = s.newPod()
+	must.NoError(m.r.t, m.r.Create(m.r.t.Context(), s.pod))
 	m.lastCured = nil
 	m.judgeNewJob()
-	m.load()
-	m.breakJob()
+	s.load()
+	m.breakJobs()
 }
 
-// breakJob makes the job crash or hang if a GPU of this node shows that it is broken.
-func (m *machine) breakJob() {
+func (s *seat) newPod() *corev1.Pod {
+	owner := metav1.OwnerReference{APIVersion: "batch/v1", Kind: "Job", Name: "training", UID: "training", Controller: new(true)}
+	labels := map[string]string{batchv1.JobNameLabel: owner.Name}
+	if s.job.unselected {
+		owner = metav1.OwnerReference{APIVersion: "ray.io/v1", Kind: "RayCluster", Name: "ray", UID: "ray", Controller: new(true)}
+		labels = nil
+	}
+	return &corev1.Pod{
+		ObjectMeta: metav1.ObjectMeta{
+			Namespace: metav1.NamespaceDefault, GenerateName: "job-" + s.m.name + "-", Labels: labels, OwnerReferences: []metav1.OwnerReference{owner},
+		},
+		Spec:   corev1.PodSpec{NodeName: s.m.name},
+		Status: corev1.PodStatus{Phase: corev1.PodRunning},
+	}
+}
+
+// breakJobs stops the progress of the jobs on a broken GPU or a dead link. They crash or hang when the fault shows.
+func (m *machine) breakJobs() {
+	now := m.r.now()
 	for _, f := range m.faults {
-		if !m.runsSoundJob() || f.reasonAt(m.r.now()) == "" || !f.breaksJobs() {
+		j := m.seats[f.seat()].job
+		if j == nil || !f.present || !f.halts {
 			continue
 		}
-		for _, member := range m.job.machines {
-			member.count()
-			member.after(0, member.expectTickets)
-		}
-		m.job.broken = true
-		if f.hangsJobs {
+		m.r.score.lost[toJobs] += j.stop()
+		switch {
+		case f.reasonAt(now) == "" || j.hung:
+		case f.hangsJobs:
 			m.r.logf("%s has a hung job", m.name)
-			m.r.endAfter(m.job, hangTime)
-		} else {
-			m.r.endAfter(m.job, crashTime)
+			j.hung = true
+		case now+crashTime < j.end:
+			m.r.endAt(j, now+crashTime)
 		}
 	}
+}
+
+// stop ends the progress of a job, and returns the node-hours of its work since the last checkpoint.
+func (j *job) stop() (unsaved float64) {
+	now := j.seats[0].m.r.now()
+	if j.broken || now >= j.end {
+		return 0
+	}
+	for _, s := range j.seats {
+		s.m.count()
+		s.m.after(0, s.m.expectTickets)
+		unsaved += ((now - j.start) % checkpointTime).Hours() * s.share()
+	}
+	j.broken = true
+	return unsaved
 }
 
 // endJob deletes the pod, if there is one. With a grace period, it remains for as long as its node is down.
-func (m *machine) endJob(options ...client.DeleteOption) {
-	if m.job != nil && m.job.size > 1 {
-		m.availableSince = m.r.now()
-		m.r.endAfter(m.job, 0)
+func (s *seat) endJob(options ...client.DeleteOption) {
+	r := s.m.r
+	if j := s.job; j != nil {
+		r.score.lost[toJobs] += j.stop()
+		if j.large {
+			s.m.availableSince = r.now()
+			r.endAt(j, r.now())
+		}
 	}
-	m.job = nil
-	m.state.hasJob = false
-	if m.pod != nil {
-		must.NoError(m.r.t, client.IgnoreNotFound(m.r.Delete(m.r.t.Context(), m.pod.DeepCopy(), options...)))
+	s.job = nil
+	if s.pod != nil {
+		must.NoError(r.t, client.IgnoreNotFound(r.Delete(r.t.Context(), s.pod.DeepCopy(), options...)))
 	}
 }
 
-// loseJob records that Fettle has evicted the job or rebooted its node.
-func (m *machine) loseJob() {
-	if m.runsSoundJob() && m.r.now() < m.job.end {
-		m.r.score.ofLast(m.faults).jobsEvicted++
+func (m *machine) endJobs(options ...client.DeleteOption) {
+	for _, s := range m.seats {
+		s.endJob(options...)
+	}
+}
+
+// evict records that Fettle or a person has removed the job, or has rebooted its node.
+func (s *seat) evict() {
+	m, score := s.m, s.m.r.score
+	switch byRollout := m.state.cordoned && !m.state.inRepair && !m.rebooting; {
+	case !s.runsSoundJob() || m.r.now() >= s.job.end:
+	case byRollout && s.job.unselected:
+		score.rolloutWork += s.job.stop()
+	case slices.ContainsFunc(m.faults, (*fault).isReportedBroken):
+		score.soundJobsLost++
+	default:
+		score.soundJobsLost++
+		score.ofLast(m.faults).jobsEvicted++
 		m.miss("jobsEvicted", "lost a sound job")
 	}
-	m.endJob()
+	s.endJob()
+}
+
+func (m *machine) evictJobs() {
+	for _, s := range m.seats {
+		s.evict()
+	}
 }

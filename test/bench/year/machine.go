@@ -1,20 +1,17 @@
 package year
 
 import (
-	"math/rand/v2"
+	"slices"
 	"time"
-
-	corev1 "k8s.io/api/core/v1"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 )
 
-// machine is a node with its faults and its job.
+// machine is a node with its faults and its jobs.
 type machine struct {
-	r      *replay
-	index  int
-	name   string
-	random *rand.Rand
+	r     *replay
+	index int
+	name  string
 
 	state nodeState
 	// counted is the time up to which the score has this node.
@@ -30,34 +27,53 @@ type machine struct {
 	availableSince time.Duration
 	// off is true while the host is down for a fault, or unplugged by the technician.
 	off, unplugged bool
+	// rebooting and swapping are true while a person does that.
+	rebooting, swapping bool
 	// visit is nil unless the node was in the technician's last list.
 	visit *visit
 
-	job *job
-	// scheduled is true while the start of a job is on the agenda.
-	scheduled bool
+	seats []*seat
+	// group is nil for a shared node.
+	group *group
 	// lastBusy is the last time at which the node ran a sound job.
 	lastBusy time.Duration
-	// pod is that of the job. It outlasts the job while it terminates.
-	pod *corev1.Pod
 }
 
+// newMachine must be called in the order of the nodes.
 func newMachine(r *replay, i int) *machine {
-	return &machine{
-		r: r, index: i, name: r.agents.Name(i), random: rand.New(rand.NewPCG(r.seed, uint64(r.first+i)+2)), repairs: map[string]*fettlev1alpha1.Maintenance{},
+	m := &machine{r: r, index: i, name: r.agents.Name(i), repairs: map[string]*fettlev1alpha1.Maintenance{}}
+	node := r.first + i
+	for n := range seatsOf(node) {
+		m.seats = append(m.seats, &seat{m: m, index: n, timetable: smallJobs(r.seed, node*sharedSeats+n)})
 	}
+	switch {
+	case len(m.seats) > 1:
+	case i > 0 && node%groupSize > 0:
+		m.group = r.machines[i-1].group
+	default:
+		m.group = &group{timetable: largeJobs(r.seed, node/groupSize)}
+	}
+	return m
 }
 
 // count adds the time since the last change to the score.
 func (m *machine) count() {
 	now := max(m.r.now(), 0)
-	m.r.score.add(m.state, m.faults, m.counted, now)
-	switch hours := (now - m.counted).Hours(); {
-	case m.runsSoundJob():
-		m.lastBusy = now
-		m.r.score.busy += hours
-	case m.job != nil:
-		m.r.score.hung += hours
+	score := m.r.score
+	score.add(m.state, m.faults, m.counted, now)
+	for _, s := range m.seats {
+		hours := (now - m.counted).Hours() * s.share()
+		if cause, loses := s.loss(); loses {
+			score.lost[cause] += hours
+			score.ofLast(m.faults).lost[cause] += hours
+		}
+		switch {
+		case s.runsSoundJob():
+			m.lastBusy = now
+			score.busy += hours
+		case s.job != nil:
+			score.hung += hours
+		}
 	}
 	m.counted = now
 }
@@ -67,13 +83,16 @@ func (m *machine) change(do func()) {
 	m.count()
 	before := m.state
 	do()
+	m.state.hasJob = slices.ContainsFunc(m.seats, func(s *seat) bool { return s.job != nil })
 	if m.state != before {
 		m.r.logf("%s is %+v", m.name, m.state)
 	}
 	m.expectTickets()
-	if m.takesJob() && !m.scheduled {
-		m.scheduled = true
-		m.after(schedulingTime, m.startJob)
+	for _, s := range m.seats {
+		if s.takesJob() && !s.scheduled {
+			s.scheduled = true
+			m.after(schedulingTime, s.startJob)
+		}
 	}
 }
 

@@ -6,11 +6,12 @@ import (
 	"flag"
 	"fmt"
 	"io"
+	"maps"
 	"os"
+	"path/filepath"
+	"slices"
 	"testing"
 	"time"
-
-	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 )
 
 const defaultNodes, maxNodes = 400, 15000
@@ -20,19 +21,21 @@ var (
 	traceFile = flag.String("trace", "", "file with the fault trace; without it, a month is generated")
 	nodeCount = flag.Int("nodes", 0, "number of nodes; the default is 400, or the servers in the trace if they are more")
 	fleetSize = flag.Int("fleet", 0, "replay the nodes as separate fleets of this size")
-	mode      = flag.String("mode", string(fettlev1alpha1.RepairAutomatic), "mode of the RepairPolicy: Automatic or DryRun")
+	modeName  = flag.String("mode", "", "replay only this set-up: Automatic, DryRun, GPUTest, NoReboots or Rollouts")
+	delay     = flag.String("delay", "", "replay only with this time until people read a ticket")
+	chartFile = flag.String("chart", "", "file that gets the comparison as an SVG image")
 	seed      = flag.Uint64("seed", 1, "seed of the jobs, the failed replacements and the generated month")
 	logFile   = flag.String("log", "", "file that gets the events of each node")
 	exact     = flag.Bool("exact", false, "skip no poll and no heartbeat")
 	days      = flag.Uint("days", 0, "stop after this many days")
 )
 
-// TestBenchmark replays benchmark and sets result, because simulated time exists only in a test.
+// TestBenchmark replays the runs and sets their scores, because simulated time exists only in a test.
 var (
-	benchmark = scenario{
-		faults: drawFaults(generateMonth(8, 1), 8, 1), nodes: 8, seed: 1, length: month, operate: (*replay).scheduleRollouts, log: io.Discard, progress: io.Discard,
-	}
-	result *score
+	runs = []scenario{{
+		faults: drawFaults(generateMonth(12, 1), 12, 1), nodes: 12, seed: 1, length: month, mode: withRollouts, log: io.Discard, progress: io.Discard,
+	}}
+	scores []*score
 )
 
 func TestMain(m *testing.M) {
@@ -45,47 +48,77 @@ func TestMain(m *testing.M) {
 	}
 }
 
-func runBenchmark(m *testing.M) (err error) {
-	benchmark, err = loadScenario(*traceFile, *nodeCount, *seed)
+func runBenchmark(m *testing.M) error {
+	base, err := loadScenario(*traceFile, *nodeCount, *seed)
 	if err != nil {
 		return err
 	}
-	if err := benchmark.configure(*fleetSize, fettlev1alpha1.RepairMode(*mode)); err != nil {
-		return err
-	}
-	benchmark.length = cmp.Or(time.Duration(min(*days, maxDays))*day, benchmark.length)
-	benchmark.skipsNothing = *exact
+	base.length = cmp.Or(time.Duration(min(*days, maxDays))*day, base.length)
+	base.skipsNothing = *exact
 	if *logFile != "" {
-		if benchmark.log, err = os.Create(*logFile); err != nil {
+		if base.log, err = os.Create(*logFile); err != nil {
 			return fmt.Errorf("LOG: %w", err)
 		}
+	}
+	if runs, err = base.configure(*fleetSize, mode(*modeName), *delay); err != nil {
+		return err
+	}
+	if _, err := os.Stat(filepath.Dir(*chartFile)); err != nil {
+		return fmt.Errorf("CHART: %w", err)
 	}
 	if err := flag.Set("test.run", "^TestBenchmark$"); err != nil {
 		return err
 	}
-	began := time.Now()
 	if m.Run() != 0 {
 		return errors.New("the replay failed")
 	}
-	fmt.Printf("\n%d days on %d nodes in fleets of %d, with mode %s and seed %d. The replay took %s.\n\n",
-		benchmark.length/day, benchmark.nodes, benchmark.fleetSize, benchmark.mode, benchmark.seed, time.Since(began).Round(time.Second))
-	return result.print(os.Stdout)
+	return report(base)
 }
 
-func (s *scenario) configure(fleetSize int, mode fettlev1alpha1.RepairMode) error {
-	if fleetSize < 0 || fleetSize > s.nodes {
-		return fmt.Errorf("FLEET must be from 1 to the %d nodes, not %d", s.nodes, fleetSize)
+func report(base scenario) error {
+	var results []result
+	for i, run := range runs {
+		results = append(results, run.resultOf(scores[i]))
 	}
-	if mode != fettlev1alpha1.RepairAutomatic && mode != fettlev1alpha1.RepairDryRun {
-		return fmt.Errorf("MODE must be Automatic or DryRun, not %q", mode)
+	all := append([]result{base.bestPossible()}, results...)
+	subject := fmt.Sprintf("%d days on %d nodes in fleets of %d, with seed %d.", base.length/day, base.nodes, runs[0].fleetSize, base.seed)
+	fmt.Printf("\n%s The details are for the run %q.\n\n", subject, results[0].Name)
+	if err := scores[0].print(os.Stdout, results[0], all); err != nil || *chartFile == "" {
+		return err
 	}
-	s.fleetSize = cmp.Or(fleetSize, s.nodes)
-	s.mode = mode
+	source := "The faults are generated."
+	if *traceFile != "" {
+		source = "The faults are from a trace."
+	}
+	subtitle := fmt.Sprintf("%d days on %d nodes. %s Symptoms, jobs and people are simulated.", base.length/day, base.nodes, source)
+	if err := os.WriteFile(*chartFile, []byte(drawChart(subtitle, all)), 0o644); err != nil {
+		return fmt.Errorf("CHART: %w", err)
+	}
 	return nil
 }
 
+// configure returns the runs that the settings ask for. Any of them selects a single run instead of the comparison.
+func (s scenario) configure(fleetSize int, m mode, delay string) ([]scenario, error) {
+	if fleetSize < 0 || fleetSize > s.nodes {
+		return nil, fmt.Errorf("FLEET must be from 1 to the %d nodes, not %d", s.nodes, fleetSize)
+	}
+	s.fleetSize = cmp.Or(fleetSize, s.nodes)
+	if fleetSize == 0 && m == "" && delay == "" {
+		return s.comparison(), nil
+	}
+	s.mode = cmp.Or(m, automatic)
+	if modeNames[s.mode] == "" {
+		return nil, fmt.Errorf("MODE must be one of %v, not %q", slices.Sorted(maps.Keys(modeNames)), m)
+	}
+	var err error
+	if s.delay, err = time.ParseDuration(cmp.Or(delay, shortDelay.String())); err != nil || s.delay < 0 || s.delay > month {
+		return nil, fmt.Errorf("DELAY must be a duration of at most 720h, such as 15m or 8h, not %q", delay)
+	}
+	return []scenario{s}, nil
+}
+
 func loadScenario(path string, nodes int, seed uint64) (scenario, error) {
-	s := scenario{nodes: cmp.Or(nodes, defaultNodes), seed: seed, length: month, operate: (*replay).scheduleRollouts, log: io.Discard, progress: os.Stderr}
+	s := scenario{nodes: cmp.Or(nodes, defaultNodes), seed: seed, length: month, log: io.Discard, progress: os.Stderr}
 	if nodes < 0 || nodes > maxNodes {
 		return s, fmt.Errorf("NODES must be from 1 to %d, not %d", maxNodes, nodes)
 	}
@@ -112,8 +145,17 @@ func loadScenario(path string, nodes int, seed uint64) (scenario, error) {
 }
 
 func TestBenchmark(t *testing.T) {
-	result = benchmark.run(t)
-	if !*full && (result.rollouts != 1 || result.unfinished > 0) {
-		t.Errorf("got %d rollouts and %q, want one that has finished", result.rollouts, result.notes)
+	scores = make([]*score, len(runs))
+	for i, run := range runs {
+		t.Run(run.name(), func(t *testing.T) {
+			t.Parallel()
+			began := time.Now()
+			got := run.run(t)
+			fmt.Fprintf(run.progress, "%s: the replay took %s\n", run.name(), time.Since(began).Round(time.Second))
+			if !*full && (got.rollouts != 1 || got.unfinished > 0) {
+				t.Errorf("got %d rollouts and %q, want one that has finished", got.rollouts, got.notes)
+			}
+			scores[i] = got
+		})
 	}
 }

@@ -56,6 +56,7 @@ func stored[T any, P interface {
 func (r *replay) runPlugin(args ...string) (string, error) {
 	var out strings.Builder
 	s := session.New(session.DefaultProgram, strings.NewReader(""), &out, &out)
+	defer func() { *s = session.Session{} }() // cobra keeps each flag's completion forever, and with it the session and the cluster
 	s.UseConfig(r.Connect(simcluster.AdminUser).Config())
 	root := &cobra.Command{SilenceErrors: true, SilenceUsage: true}
 	root.AddGroup(&cobra.Group{ID: session.GroupInspect}, &cobra.Group{ID: session.GroupOperate})

@@ -10,21 +10,15 @@ import (
 
 	"github.com/go-logr/logr/funcr"
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/util/sets"
 
 	"github.com/fettle-dev/fettle/internal/controller"
-	"github.com/fettle-dev/fettle/internal/packages/stages"
 	"github.com/fettle-dev/fettle/test/fleet"
 	"github.com/fettle-dev/fettle/test/simcluster"
 )
 
-const (
-	gpusPerNode = 8
-	rebootTime  = 10 * time.Minute
-	// checkTime is how long the checks take to run again after work.
-	checkTime = time.Minute
-	// warmUp is the time from the install to the start of the trace. Its fraction puts events between the controller's timers.
-	warmUp = 2*time.Minute + 123*time.Millisecond
-)
+// warmUp is the time from the install to the start of the trace. Its fraction puts events between the controller's timers.
+const warmUp = 2*time.Minute + 123*time.Millisecond
 
 // replay is one fleet of a running scenario. Only the test's goroutine uses it; others call at.
 type replay struct {
@@ -41,9 +35,10 @@ type replay struct {
 	machines []*machine
 	byName   map[string]*machine
 	halted   map[string]bool
-	lastJob  *job
 	rollouts int
 	score    *score
+	// rebootsFor has the reasons for which the shipped policy reboots.
+	rebootsFor sets.Set[string]
 
 	wake   chan struct{}
 	mu     sync.Mutex
@@ -66,11 +61,19 @@ func (r *replay) play(t *testing.T) {
 		r.start()
 		r.scheduleFaults()
 		r.at(0, r.makeRound)
+		if r.mode == withRollouts {
+			r.scheduleRollouts()
+		}
 		if r.operate != nil {
 			r.operate(r)
 		}
 		for at := day; at < r.length; at += day {
 			r.at(at, c.Prune)
+		}
+		for at := month; at <= r.length; at += month {
+			r.at(at, func() {
+				fmt.Fprintf(r.progress, "%s: %sreplayed %d of %d days\n", r.name(), r.label, at/day, r.length/day)
+			})
 		}
 		r.runAgenda()
 		for _, m := range r.machines {
@@ -85,7 +88,7 @@ func (r *replay) start() {
 	r.agents = r.StartFleet(fleet.Options{
 		Nodes: r.size, GPUs: gpusPerNode, Labels: map[string]string{corev1.LabelOSStable: "linux"}, SkipsHeartbeats: !r.skipsNothing,
 		Booted: func(i int) { r.runInLoop(func() { r.machines[i].change(r.machines[i].booted) }) },
-		Work:   &fleet.Work{Takes: taskTime, CheckTime: func(int) time.Duration { return checkTime }},
+		Work:   r.work(),
 	})
 	for i := range r.size {
 		m := newMachine(r, i)
@@ -99,13 +102,6 @@ func (r *replay) start() {
 			o.Skipper = r.skipper
 		}
 	})
-}
-
-func taskTime(_ int, task stages.Task) time.Duration {
-	if task.Stage == stages.Interrupt {
-		return rebootTime
-	}
-	return 0
 }
 
 func (r *replay) scheduleFaults() {

@@ -5,9 +5,11 @@ import (
 	"encoding/json"
 	"io"
 	"math"
+	"runtime"
 	"strings"
 	"testing"
 	"time"
+	"weak"
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/types"
@@ -41,7 +43,13 @@ func on(node int, t faultType, start, end time.Duration) fault {
 
 // oneJob runs one job on all nodes first.
 func oneJob(length time.Duration) func(*replay) {
-	return func(r *replay) { r.lastJob = r.submit(r.size, length) }
+	return func(r *replay) {
+		all := &group{timetable: largeJobs(r.seed, 0)}
+		all.booking = booking{from: -warmUp, to: length}
+		for _, m := range r.machines {
+			m.group = all
+		}
+	}
 }
 
 func (r *replay) mergePatch(o client.Object, name, patch string) {
@@ -73,7 +81,7 @@ func TestReplayOfOddFaults(t *testing.T) {
 }
 
 func TestOutcomes(t *testing.T) {
-	const hour, dryRun = time.Hour, fettlev1alpha1.RepairDryRun
+	const hour = time.Hour
 	type outcome struct {
 		openFaults, lateTickets, lateReturns, jobsEvicted, badReturns, unfinished, parts, holds int
 		storm                                                                                   bool
@@ -129,14 +137,12 @@ func TestOutcomes(t *testing.T) {
 		"a fatal Xid needs a part":       {scenario{faults: []fault{fatal}}, outcome{parts: 1}},
 		"a part without a serial number": {scenario{faults: []fault{machineCheck}}, outcome{parts: 1}},
 		"a reboot hides a bad part":      {scenario{faults: []fault{twice}, length: 12 * day}, outcome{badReturns: 1, parts: 2}},
-		"a busy node stays on":           {scenario{faults: []fault{machineCheck}, operate: oneJob(month)}, outcome{}},
+		"a busy node stays on":           {scenario{faults: []fault{on(0, hardware("GPU", "GPU Temperature High"), hour, 5*hour)}, operate: oneJob(month)}, outcome{}},
 		"a fan is swapped under a job":   {scenario{faults: fans[:1], operate: oneJob(month)}, outcome{parts: 1}},
 		"a rollout finishes":             {scenario{nodes: 2, operate: rollout(`{}`)}, outcome{}},
 		"a rollout is paused":            {scenario{nodes: 2, operate: rollout(`{"spec":{"pause":{"reason":"test"}}}`)}, outcome{unfinished: 1}},
-		"a hung job needs a hold": {
-			scenario{faults: []fault{hanging}, operate: setPolicy(`{"spec":{"rules":[{"name":"a","finishJobs":true,"when":[{"reasons":["GPULost"]}],"steps":[{"quarantine":{}}]}]}}`)},
-			outcome{parts: 1, holds: 1},
-		},
+		"a hold and a remembered fault":  {scenario{faults: []fault{machineCheck}, mode: dryRun}, outcome{parts: 1, holds: 1}},
+		"a dry run needs a hold":         {scenario{faults: []fault{hanging}, mode: dryRun}, outcome{parts: 1, holds: 1}},
 		"a rule evicts a sound job": {
 			scenario{faults: fans[:1], operate: setPolicy(`{"spec":{"rules":[{"name":"a","when":[{"reasons":["FanFailed"]}],"steps":[{"reboot":{}}]}]}}`)},
 			outcome{jobsEvicted: 1, parts: 1},
@@ -163,7 +169,7 @@ func TestHungJobBlocksAllItsNodes(t *testing.T) {
 	for hangs, want := range map[bool]float64{true: 4 * 23, false: 0} {
 		f := on(0, lostGPU, time.Hour, never)
 		f.hangsJobs = hangs
-		s := smallReplay(t, scenario{nodes: 4, length: day, mode: fettlev1alpha1.RepairDryRun, faults: []fault{f}, operate: oneJob(2 * time.Hour)})
+		s := smallReplay(t, scenario{nodes: 4, length: day, mode: dryRun, delay: day, faults: []fault{f}, operate: oneJob(day)})
 		if math.Abs(s.hung-want) > 1 {
 			t.Errorf("hangs=%t: got %.1f node-hours with a broken job, want %.0f", hangs, s.hung, want)
 		}
@@ -202,9 +208,23 @@ func TestTicketsAreThoseOfTheCommand(t *testing.T) {
 	})
 }
 
+func TestFinishedFleetLeavesNoClusterInMemory(t *testing.T) {
+	var api weak.Pointer[memapi.API]
+	smallReplay(t, scenario{nodes: 2, length: time.Hour, operate: func(r *replay) {
+		api = weak.Make(r.API)
+		_, err := r.runPlugin("ticket")
+		must.NoError(r.t, err)
+	}})
+	runtime.GC()
+	runtime.GC() // the first only moves the contents of pools
+	if api.Value() != nil {
+		t.Error("the cluster is still reachable, so that each fleet of a run adds to the memory")
+	}
+}
+
 func TestSkippingChangesNoResult(t *testing.T) {
 	tier.Integration(t)
-	s := scenario{nodes: 8, seed: 1, length: 8 * time.Hour, operate: (*replay).scheduleRollouts, faults: []fault{
+	s := scenario{nodes: 8, seed: 1, length: 8 * time.Hour, mode: withRollouts, faults: []fault{
 		on(3, lostGPU, 15*time.Minute, 2*time.Hour),
 		on(0, outage, 3*time.Hour, 4*time.Hour), // the rollout has finished it, so no reboot races with its return
 		on(5, fan, 5*time.Hour, 7*time.Hour),

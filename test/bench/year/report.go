@@ -18,7 +18,7 @@ const (
 	targetExposed, targetHealthyOut = 0.16, 0.001
 )
 
-// summary is the last line of the report.
+// summary has the figures with a target.
 type summary struct {
 	KeptOff            int     `json:"keptOff"`
 	ExposedShare       float64 `json:"exposedShare"`
@@ -30,6 +30,14 @@ type summary struct {
 	OpenFaults         int     `json:"openFaults"`
 	LateTickets        int     `json:"lateTickets"`
 	LateReturns        int     `json:"lateReturns"`
+}
+
+// lastLine describes the first run, and then compares all.
+type lastLine struct {
+	summary
+	LostPer1000 float64  `json:"lostPer1000"`
+	Visits      int      `json:"visits"`
+	Comparison  []result `json:"comparison"`
 }
 
 func (s *score) summary() summary {
@@ -44,8 +52,8 @@ func (s *score) summary() summary {
 // share rounds to six digits. A share of nothing is 0.
 func share(part, whole float64) float64 { return math.Round(part/cmp.Or(whole, 1)*1e6) / 1e6 }
 
-// print writes the results by fault type, the totals with their targets, and the summary.
-func (s *score) print(w io.Writer) error {
+// print writes the details of one run, whose result is own. The comparison and a line of JSON follow.
+func (s *score) print(w io.Writer, own result, all []result) error {
 	table := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
 	s.printTypes(table)
 	for _, line := range s.notes {
@@ -53,23 +61,31 @@ func (s *score) print(w io.Writer) error {
 	}
 	fmt.Fprintf(table, "Storms: %.0f node-hours, which openFaults and lateTickets leave out.\n", s.storm)
 	fmt.Fprintf(table, "Jobs: they ran for %.0f node-hours, and hung for %.0f.\n", s.busy, s.hung)
-	fmt.Fprintf(table, "Technician: %d parts, %d holds, %d releases with no fault found. Faults outlasted the trace's by %.0f node-hours.\n",
+	fmt.Fprintf(table, "Technician: %d parts, %d holds, %d visits with no fault found. Faults outlasted the trace's by %.0f node-hours.\n",
 		s.replacements, s.holds, s.noFaultFound, s.overdue)
-	fmt.Fprintf(table, "Rollouts: %d. They left healthy nodes idle for %.0f of %.0f hours.\n\n", s.rollouts, s.rolloutIdle, s.healthy)
+	if s.rollouts > 0 {
+		fmt.Fprintf(table, "Rollouts: %d. They left healthy nodes idle for %.0f of %.0f hours, and threw away %.0f hours of work. Neither counts as lost.\n",
+			s.rollouts, s.rolloutIdle, s.healthy, s.rolloutWork)
+	}
 	s.printTargets(table)
+	printResults(table, all)
 	if err := table.Flush(); err != nil {
 		return err
 	}
-	return json.NewEncoder(w).Encode(s.summary())
+	last := lastLine{summary: s.summary(), LostPer1000: own.rounded().LostPer1000, Visits: own.Visits}
+	for _, r := range all {
+		last.Comparison = append(last.Comparison, r.rounded())
+	}
+	return json.NewEncoder(w).Encode(last)
 }
 
 func (s *score) printTypes(w io.Writer) {
-	fmt.Fprintln(w, "FAULT TYPE\tREASON (MODEL-LABELLED)\tFAULTS\tNOT KEPT OFF\tFAULTY H\tEXPOSED H\tEVICTED\tBAD RETURNS\tHEALTHY OUT H\tOPEN\tLATE TICKETS\tLATE RETURNS")
+	fmt.Fprintln(w, "FAULT TYPE\tREASON (MODEL-LABELLED)\tFAULTS\tNOT KEPT OFF\tFAULTY H\tEXPOSED H\tEVICTED\tBAD RETURNS\tHEALTHY OUT H\tOPEN\tLATE TICKETS\tLATE RETURNS\tLOST H\tBROKEN, NO ORDER H")
 	row := func(name, reason string, t tally) {
 		quoted := strconv.Quote(name) // the name is from the trace
-		fmt.Fprintf(w, "%s\t%s\t%d\t%d\t%.0f\t%.0f\t%d\t%d\t%.0f\t%d\t%d\t%d\n",
+		fmt.Fprintf(w, "%s\t%s\t%d\t%d\t%.0f\t%.0f\t%d\t%d\t%.0f\t%d\t%d\t%d\t%.0f\t%.0f\n",
 			quoted[1:len(quoted)-1], reason, t.faults, t.faults-t.keptOff, t.faulty, t.exposed, t.jobsEvicted, t.badReturns, t.healthyOut,
-			t.openFaults, t.lateTickets, t.lateReturns)
+			t.openFaults, t.lateTickets, t.lateReturns, t.lost.sum(), t.lost[toWaiting])
 	}
 	var others score
 	for _, t := range slices.SortedFunc(maps.Keys(s.byType), func(a, b faultType) int { return cmp.Compare(a.name(), b.name()) }) {
@@ -82,13 +98,13 @@ func (s *score) printTypes(w io.Writer) {
 			*others.of(t) = *s.byType[t]
 		}
 	}
-	row("After another event, or none", "", others.total())
+	row("After another event, a false alarm or none", "", others.total())
 	row("Total", "", s.total())
 	fmt.Fprintln(w)
 }
 
 func (s *score) printTargets(w io.Writer) {
-	fmt.Fprintln(w, "KEY\tMEASURED\tTARGET\tRESULT")
+	fmt.Fprintln(w, "\nKEY\tMEASURED\tTARGET\tRESULT")
 	row := func(key string, got, target any, met bool) {
 		fmt.Fprintf(w, "%s\t%v\t%v\t%s\n", key, got, target, map[bool]string{true: "met", false: "MISSED"}[met])
 	}
@@ -98,7 +114,9 @@ func (s *score) printTargets(w io.Writer) {
 	row("keptOff", fmt.Sprintf("%d of %d", got.KeptOff, faults), keptOff, got.KeptOff >= keptOff)
 	row("exposedShare", fmt.Sprintf("%.4f", got.ExposedShare), targetExposed, got.ExposedShare <= targetExposed)
 	row("halts", got.Halts, 0, got.Halts == 0)
-	row("rolloutsUnfinished", got.RolloutsUnfinished, 0, got.RolloutsUnfinished == 0)
+	if s.rollouts > 0 {
+		row("rolloutsUnfinished", got.RolloutsUnfinished, 0, got.RolloutsUnfinished == 0)
+	}
 	row("jobsEvicted", got.JobsEvicted, 0, got.JobsEvicted == 0)
 	row("badReturns", got.BadReturns, 0, got.BadReturns == 0)
 	row("healthyShareOut", fmt.Sprintf("%.6f", got.HealthyShareOut), targetHealthyOut, got.HealthyShareOut <= targetHealthyOut)

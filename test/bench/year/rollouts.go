@@ -2,6 +2,7 @@ package year
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -44,7 +45,6 @@ func (r *replay) startRollout() {
 func (r *replay) version() string { return fmt.Sprintf("%d.0.0", r.rollouts) }
 
 func (r *replay) judgeRollout() {
-	fmt.Fprintf(r.progress, "%sreplayed %d of %d days\n", r.label, r.now()/day, r.length/day)
 	reached := map[string]bool{}
 	for _, work := range memapi.Stored[*fettlev1alpha1.HostWork](r.API) {
 		planned := view.PlannedOf(work, rolloutName)
@@ -52,7 +52,7 @@ func (r *replay) judgeRollout() {
 	}
 	var missed []string
 	for _, m := range r.machines {
-		waitsForJob := m.job != nil && (m.job.size > 1 || m.state.cordoned)
+		waitsForJob := slices.ContainsFunc(m.seats, func(s *seat) bool { return s.job != nil && (s.job.large || m.state.cordoned) })
 		if !reached[m.name] && !m.isFaulty() && !waitsForJob && r.now()-m.availableSince > catchUpTime {
 			missed = append(missed, m.name)
 		}

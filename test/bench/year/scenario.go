@@ -4,16 +4,30 @@ import (
 	"cmp"
 	"fmt"
 	"io"
-	"math/rand/v2"
 	"slices"
 	"testing"
 	"time"
-
-	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 )
 
-// These are the odds that a first replacement cures nothing, that a broken GPU makes jobs hang, and that an Xid is fatal.
-const failsOneIn, hangsOneIn, fatalOneIn = 5, 3, 3
+// mode is how Fettle is set up.
+type mode string
+
+const (
+	// automatic is the set-up of the GPU guide.
+	automatic mode = "Automatic"
+	// dryRun leaves the reboots to people. Fettle taints and writes tickets.
+	dryRun mode = "DryRun"
+	// gpuTest adds the guide's optional test before a node returns.
+	gpuTest mode = "GPUTest"
+	// noReboots replaces each reboot of the policy by a quarantine.
+	noReboots mode = "NoReboots"
+	// withRollouts adds a rollout each month. The other modes have none, because one takes as long to simulate as months of faults.
+	withRollouts mode = "Rollouts"
+)
+
+var modeNames = map[mode]string{
+	automatic: "Fettle", dryRun: "Taints and tickets", gpuTest: "Fettle with a GPU test", noReboots: "Fettle without reboots", withRollouts: "Fettle with rollouts",
+}
 
 // scenario is the input of a replay.
 type scenario struct {
@@ -21,8 +35,10 @@ type scenario struct {
 	nodes  int
 	// fleetSize divides the nodes into separate clusters. With 0, there is one.
 	fleetSize int
-	// mode is that of the RepairPolicy. The default is Automatic.
-	mode   fettlev1alpha1.RepairMode
+	// mode is automatic by default.
+	mode mode
+	// delay is how long people take to read a ticket.
+	delay  time.Duration
 	seed   uint64
 	length time.Duration
 	// operate schedules what the operator does in each cluster. It may be nil.
@@ -31,6 +47,16 @@ type scenario struct {
 	skipsNothing bool
 	// log gets what happens to each node, and progress a line for each month.
 	log, progress io.Writer
+}
+
+func (s scenario) nodeHours() float64 { return float64(s.nodes) * s.length.Hours() }
+
+func (s scenario) name() string {
+	delay := fmt.Sprintf("%g min", s.delay.Minutes())
+	if s.delay%time.Hour == 0 {
+		delay = fmt.Sprintf("%g h", s.delay.Hours())
+	}
+	return fmt.Sprintf("%s, people in %s", modeNames[cmp.Or(s.mode, automatic)], delay)
 }
 
 // run replays one fleet after the other, and adds up their results.
@@ -49,12 +75,13 @@ func (s scenario) run(t *testing.T) *score {
 
 // drawFaults gives each server of a trace a random node, and chooses what the trace does not record.
 func drawFaults(t trace, nodes int, seed uint64) (all []fault) {
-	random := rand.New(rand.NewPCG(seed, 1))
+	random := newRandom(seed, faultStream, 0)
 	servers := t.servers()
 	places := random.Perm(nodes)
 	fails := oneIn(random, failsOneIn)
 	hangs := oneIn(random, hangsOneIn)
 	isFatal := oneIn(random, fatalOneIn)
+	passesTest := oneIn(random, testMissesOneIn)
 	for _, i := range t {
 		server, _ := slices.BinarySearch(servers, i.server)
 		f := fault{incident: i, symptom: symptoms[i.faultType], node: places[server], slot: random.IntN(gpusPerNode)}
@@ -62,21 +89,27 @@ func drawFaults(t trace, nodes int, seed uint64) (all []fault) {
 			f.reason = fatalXid
 		}
 		f.needsTwoParts = f.needsPart() && fails()
-		f.hangsJobs = f.breaksJobs() && hangs()
+		f.hangsJobs = f.halts && hangs()
+		f.passesTest = f.hiddenFor > 0 && f.needsPart() && passesTest()
 		all = append(all, f)
 	}
-	return all
+	return append(all, drawFalseAlarms(all, nodes, seed)...)
 }
 
-// oneIn returns a function that is true exactly once in each n calls.
-func oneIn(random *rand.Rand, n int) func() bool {
-	var lots []int
-	return func() bool {
-		if len(lots) == 0 {
-			lots = random.Perm(n)
+// drawFalseAlarms copies the reports of some faults to other nodes. No boot ends or hides them.
+func drawFalseAlarms(faults []fault, nodes int, seed uint64) (alarms []fault) {
+	random := newRandom(seed, alarmStream, 0)
+	isCopied := oneIn(random, faultsPerFalseAlarm)
+	for _, f := range faults {
+		if !f.stopsJobs() || !isCopied() {
+			continue
 		}
-		lot := lots[0]
-		lots = lots[1:]
-		return lot == 0
+		alarm := fault{incident: incident{faultType: f.faultType, end: never}, symptom: f.symptom, node: random.IntN(nodes), slot: f.slot}
+		alarm.Level = falseAlarmLevel
+		alarm.start = between(random, 0, faults[len(faults)-1].start+day)
+		alarm.halts = false
+		alarm.hiddenFor = 0
+		alarms = append(alarms, alarm)
 	}
+	return alarms
 }

@@ -3,14 +3,12 @@ package year
 import (
 	"slices"
 	"testing"
-
-	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 )
 
 func TestDrawFaultsKeepsTheOdds(t *testing.T) {
 	xids := slices.Repeat(trace{{hardware("GPU", "GPU xid Error"), "a", 0, day}}, 30)
 	var got [3]int
-	for _, f := range drawFaults(xids, 1, 1) {
+	for _, f := range drawFaults(xids, 1, 1)[:len(xids)] {
 		for i, drawn := range []bool{f.reason == fatalXid, f.hangsJobs, f.needsTwoParts} {
 			if drawn {
 				got[i]++
@@ -22,10 +20,26 @@ func TestDrawFaultsKeepsTheOdds(t *testing.T) {
 	}
 }
 
-func TestBadSettingsAreRejected(t *testing.T) {
-	for size, mode := range map[int]fettlev1alpha1.RepairMode{-1: "DryRun", 9: "DryRun", 8: "dryrun"} {
-		if s := (scenario{nodes: 8}); s.configure(size, mode) == nil {
-			t.Errorf("FLEET=%d MODE=%s was accepted", size, mode)
+func TestSettings(t *testing.T) {
+	for name, c := range map[string]struct {
+		fleetSize int
+		mode      mode
+		delay     string
+		runs      int
+	}{
+		"none":                   {runs: 4},
+		"small fleets":           {fleetSize: 4, runs: 1},
+		"a mode":                 {mode: dryRun, runs: 1},
+		"a delay":                {delay: "2h", runs: 1},
+		"a negative size":        {fleetSize: -1},
+		"more than all nodes":    {fleetSize: 9},
+		"a mode in lower case":   {mode: "dryrun"},
+		"a delay without a unit": {delay: "15"},
+		"a negative delay":       {delay: "-1h"},
+	} {
+		got, err := scenario{nodes: 8}.configure(c.fleetSize, c.mode, c.delay)
+		if len(got) != c.runs || (err == nil) != (c.runs > 0) {
+			t.Errorf("%s: got %d runs and %v, want %d", name, len(got), err, c.runs)
 		}
 	}
 }

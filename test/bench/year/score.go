@@ -27,6 +27,8 @@ type tally struct {
 	faulty, exposed                          float64
 	// healthyOut is the idle time of healthy nodes whose last fault had this type.
 	healthyOut float64
+	// lost is the time of the nodes whose last fault had this type. It leaves out lost work.
+	lost losses
 }
 
 // score is the result of a replay.
@@ -35,11 +37,16 @@ type score struct {
 	byType map[faultType]*tally
 	// healthy is the node-hours without a fault, and rolloutIdle those of them that were idle only for a rollout.
 	healthy, rolloutIdle float64
+	// rolloutWork is the node-hours of work that the drains of rollouts have thrown away.
+	rolloutWork float64
+	lost        losses
 	// These are the node-hours with a sound job, with a broken one, in a storm, and with a fault that the trace has ended.
 	busy, hung, storm, overdue  float64
 	rollouts, unfinished, halts int
-	// These count what the technician has done.
-	replacements, holds, noFaultFound int
+	// soundJobsLost counts all that were evicted for a fault, including those beside a broken GPU and those of false alarms.
+	soundJobsLost int
+	// These count what people have done.
+	visits, replacements, holds, noFaultFound, manualReboots int
 	// notes describe each miss.
 	notes []string
 }
@@ -76,6 +83,7 @@ func (s *score) add(state nodeState, faults []*fault, from, to time.Duration) {
 			s.of(f.faultType).keptOff++
 		}
 		switch {
+		case f.isFalseAlarm():
 		case from >= f.end:
 			uncured = uncured || f.present
 		case !f.isHardware():
@@ -125,6 +133,9 @@ func (s *score) total() (sum tally) {
 		sum.faulty += t.faulty
 		sum.exposed += t.exposed
 		sum.healthyOut += t.healthyOut
+		for c, hours := range t.lost {
+			sum.lost[c] += hours
+		}
 	}
 	return sum
 }

@@ -43,12 +43,14 @@ func TestScoreOfOneHour(t *testing.T) {
 func TestReportEndsWithTheSummary(t *testing.T) {
 	s := score{halts: 1}
 	*s.of(hardware("Pump", "Leak\x1b[2J")) = tally{faults: 3, keptOff: 2, faulty: 4, exposed: 1, openFaults: 3, lateTickets: 4, lateReturns: 5}
+	own := result{Name: "a", Visits: 6, lost: losses{toParts: 1, toJobs: 1}, nodeHours: 300}
 	var out strings.Builder
-	if err := s.print(&out); err != nil {
+	if err := s.print(&out, own, []result{own}); err != nil {
 		t.Fatal(err)
 	}
 	const want = "\n" + `{"keptOff":2,"exposedShare":0.25,"halts":1,"rolloutsUnfinished":0,"jobsEvicted":0,"badReturns":0,"healthyShareOut":0,` +
-		`"openFaults":3,"lateTickets":4,"lateReturns":5}` + "\n"
+		`"openFaults":3,"lateTickets":4,"lateReturns":5,"lostPer1000":6.67,"visits":6,` +
+		`"comparison":[{"name":"a","lostPer1000":6.67,"visits":6,"parts":0,"manualReboots":0,"soundJobsLost":0}]}` + "\n"
 	if got := out.String(); !strings.HasSuffix(got, want) || !strings.Contains(got, `Pump: Leak\x1b[2J`) {
 		t.Errorf("got:\n%s", got)
 	}

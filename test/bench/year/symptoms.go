@@ -43,6 +43,8 @@ func (p part) address(slot int) string {
 // symptom is how a type of fault appears to the agent. No check sees the zero value.
 type symptom struct {
 	part part
+	// halts is true for a broken GPU or a dead link, on which a job makes no progress. It does not depend on Fettle's classes.
+	halts bool
 	// row is the fault type in the table of docs/guides/hardware.md, each row of which has a test with the real check.
 	row, check, reason string
 	// lasting replaces the reason after lastingTime in one boot.
@@ -59,42 +61,40 @@ const (
 	lastingTime = 5 * time.Minute
 	xidCheck    = "gpu-xid"
 	fatalXid    = "XidFatal"
-	// errorTime is how long a faulty part takes under load to log or count its next error, and heatTime to become hot.
-	errorTime, heatTime = 2 * time.Hour, 5 * time.Minute
 )
 
 func hardware(class, desc string) faultType { return faultType{hardwareLevel, class, desc} }
 
 // symptoms is model-labelled, because the trace has no logs.
 var symptoms = map[faultType]symptom{
-	hardware("CPU", "Machine Check Exception ( Uncorrectable )"): {part: internalPart, row: "CPU | Uncorrectable machine check", check: "kernel-log", reason: "HardwareError", hiddenFor: errorTime},
+	hardware("CPU", "Machine Check Exception ( Uncorrectable )"): {part: internalPart, halts: true, row: "CPU | Uncorrectable machine check", check: "kernel-log", reason: "HardwareError", hiddenFor: errorTime},
 
 	hardware("Fan", "Speed Critical (Sensor)"): {part: hotSwapPart, row: "Fan | Critical speed", check: "bmc", reason: "FanFailed"},
 	hardware("Fan", "Redundancy Lost"):         {part: hotSwapPart, row: "Fan | Redundancy lost", check: "bmc", reason: "FanRedundancyLost"},
 
-	hardware("GPU", "GPU DBE(Double Bit ECC) > Threshold"): {part: gpu, row: "GPU | Double-bit errors", check: "gpu-memory", reason: "ECCErrors", hiddenFor: errorTime},
+	hardware("GPU", "GPU DBE(Double Bit ECC) > Threshold"): {part: gpu, halts: true, row: "GPU | Double-bit errors", check: "gpu-memory", reason: "ECCErrors", hiddenFor: errorTime},
 	hardware("GPU", "GPU SBE(Single Bit ECC) > Threshold"): {part: gpu, row: "GPU | Single-bit errors", check: "gpu-memory", reason: "CorrectedECCStorm", hiddenFor: errorTime},
-	hardware("GPU", "GPU Lost"):                            {part: gpu, row: "GPU | Lost", check: "gpu-devices", reason: "GPULost"},
-	hardware("GPU", "GPU device not found"):                {part: gpu, row: "GPU | Device not found", check: "gpu-pci", reason: "GPUCountLow", missing: "GPUs"},
-	hardware("GPU", "GPU device unknow error"):             {part: gpu, row: "GPU | Unknown error", check: "gpu-devices", reason: "GPUUnknownError"},
-	hardware("GPU", "GPU xid Error"):                       {part: gpu, row: "GPU | Xid error", check: xidCheck, reason: "XidRebootRequired", hiddenFor: errorTime},
-	hardware("GPU", "nvidia-smi Timeout"):                  {part: gpu, row: "GPU | `nvidia-smi` timeout", check: "gpu-nvml", reason: "NVMLHung", unnamed: true},
+	hardware("GPU", "GPU Lost"):                            {part: gpu, halts: true, row: "GPU | Lost", check: "gpu-devices", reason: "GPULost"},
+	hardware("GPU", "GPU device not found"):                {part: gpu, halts: true, row: "GPU | Device not found", check: "gpu-pci", reason: "GPUCountLow", missing: "GPUs"},
+	hardware("GPU", "GPU device unknow error"):             {part: gpu, halts: true, row: "GPU | Unknown error", check: "gpu-devices", reason: "GPUUnknownError"},
+	hardware("GPU", "GPU xid Error"):                       {part: gpu, halts: true, row: "GPU | Xid error", check: xidCheck, reason: "XidRebootRequired", hiddenFor: errorTime},
+	hardware("GPU", "nvidia-smi Timeout"):                  {part: gpu, halts: true, row: "GPU | `nvidia-smi` timeout", check: "gpu-nvml", reason: "NVMLHung", unnamed: true},
 	hardware("GPU", "GPU PCI link width low"):              {part: gpu, row: "GPU | PCI link width low", check: "gpu-pci", reason: "PCIeLinkNarrow"},
 	hardware("GPU", "GPU Temperature High"):                {part: gpu, row: "GPU | Temperature high", check: "gpu-temperature", reason: "GPUTooHot", lasting: "GPUOverheating", hiddenFor: heatTime},
 
-	hardware("NIC", "NIC Lost"):               {part: card, row: "NIC | Lost", check: "infiniband", reason: "InfiniBandPortLost", missing: "InfiniBand ports"},
+	hardware("NIC", "NIC Lost"):               {part: card, halts: true, row: "NIC | Lost", check: "infiniband", reason: "InfiniBandPortLost", missing: "InfiniBand ports"},
 	hardware("NIC", "NIC Link Speed low"):     {part: card, row: "NIC | Link speed low", check: "infiniband", reason: "InfiniBandPortSlow"},
 	hardware("NIC", "NIC PCI link Width low"): {part: card, row: "NIC | PCI link width low", check: "infiniband", reason: "PCIeLinkNarrow"},
-	hardware("NIC", "Rnic Gid Error"):         {part: card, row: "NIC | GID error", check: "infiniband", reason: "RoCEGIDMissing"},
+	hardware("NIC", "Rnic Gid Error"):         {part: card, halts: true, row: "NIC | GID error", check: "infiniband", reason: "RoCEGIDMissing"},
 
-	hardware("Parameter Plane Cable", "Link Down"): {part: cable, row: "Cable of the GPUs' network | Link down", check: "infiniband", reason: "InfiniBandPortLost"},
+	hardware("Parameter Plane Cable", "Link Down"): {part: cable, halts: true, row: "Cable of the GPUs' network | Link down", check: "infiniband", reason: "InfiniBandPortLost"},
 
 	hardware("Power Supply", "Power Supply Failure detected"): {part: hotSwapPart, row: "Power supply | Failure", check: "bmc", reason: "PowerSupplyFailed"},
 	hardware("Power Supply", "Redundancy Lost"):               {part: hotSwapPart, row: "Power supply | Redundancy lost", check: "bmc", reason: "PowerRedundancyLost"},
 
 	hardware("CPU", "Configuration Error"):         {},
 	hardware("GPU", "GPU P2P Bandwidth Low"):       {part: gpu},
-	hardware("GPU", "Silent Data Corruption"):      {part: gpu},
+	hardware("GPU", "Silent Data Corruption"):      {part: gpu, halts: true},
 	hardware("Motherboard", "Motherboard Failed"):  {part: mainboard},
 	hardware("Motherboard Battery", "Low"):         {},
 	hardware("Other Failures", "Unknown Error"):    {},
@@ -112,8 +112,6 @@ func (s symptom) stopsJobs() bool {
 }
 
 func (s symptom) isRemembered() bool { return declared(s.check, s.reason).OutlivesReboot }
-
-func (s symptom) breaksJobs() bool { return declared(s.check, s.reason).Class == reasons.Broken }
 
 // delay returns how long the check takes to confirm a new fault.
 func (s symptom) delay() time.Duration {

@@ -1,77 +1,77 @@
 package year
 
 import (
+	"maps"
 	"slices"
 	"time"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	pluginfleet "github.com/fettle-dev/fettle/internal/plugin/fleet"
 	"github.com/fettle-dev/fettle/test/must"
 )
 
-const (
-	// roundTime is how often the technician reads the ticket list.
-	roundTime = time.Hour
-	// swapTime is how long a replacement takes, and releaseTime how long the technician then waits for the checks.
-	swapTime, releaseTime = 40 * time.Minute, 5 * time.Minute
-	// secondReplacement is how long another part takes to arrive.
-	secondReplacement = day
-	// noFaultFoundTime is when the technician releases a node with nothing to replace. It exceeds returnTime, to hide no late return.
-	noFaultFoundTime = day
-)
+// roundTime is how often the replay looks at the ticket list. People react after the scenario's delay.
+const roundTime = 5 * time.Minute
 
 // visit is the technician's record of a node, for as long as it is listed.
 type visit struct {
-	// lastWork is the time of the first reading, or of the last replacement or release.
+	// lastWork is the time at which it was listed, or of the last replacement or release.
 	lastWork time.Duration
+	// listed has the time from which the ticket has had each fault.
+	listed map[*fault]time.Duration
 	// held is true during the technician's hold, and needsRelease once the node cannot return without the command.
 	held, needsRelease bool
 }
 
-// makeRound reads the ticket list, and attends to the nodes that were also in the previous one.
+// makeRound attends to the nodes in the ticket list.
 func (r *replay) makeRound() {
-	machines := slices.DeleteFunc(slices.Clone(r.machines), func(m *machine) bool { return !m.mayNeedVisit() })
+	var machines []*machine
+	for _, m := range r.machines {
+		if m.mayNeedVisit() {
+			machines = append(machines, m)
+		}
+	}
 	tickets := r.tickets(machines...)
 	for _, m := range machines {
-		switch ticket := tickets[m.name]; {
-		case ticket == nil:
+		ticket := tickets[m.name]
+		if ticket == nil {
 			if m.visit != nil && m.visit.held {
 				m.release()
 			}
 			m.visit = nil
-		case m.visit == nil:
-			m.visit = &visit{lastWork: r.now()}
-		default:
-			m.change(func() { m.attend(ticket) })
+			continue
 		}
+		if m.visit == nil {
+			m.visit = &visit{lastWork: r.now(), listed: map[*fault]time.Duration{}}
+		}
+		m.change(func() { m.attend(ticket) })
 	}
 	r.at(r.now()+roundTime, r.makeRound)
 }
 
-// mayNeedVisit is false if the technician could do nothing for the node, whatever its ticket says.
+// mayNeedVisit is false if people could do nothing for the node, whatever its ticket says.
 func (m *machine) mayNeedVisit() bool {
-	switch faults := m.diagnosedFaults(); {
-	case m.off:
+	switch {
+	case m.off || m.rebooting || m.swapping:
 		return false
-	case len(faults) > 0:
-		return slices.ContainsFunc(faults, func(f *fault) bool { return f.partArrives <= m.r.now()+roundTime })
+	case slices.ContainsFunc(m.faults, (*fault).isDiagnosed):
+		return slices.ContainsFunc(m.faults, func(f *fault) bool { return f.isDiagnosed() && (!f.ordered || f.partArrives <= m.r.now()) })
 	}
 	return m.visit != nil || m.isWithheld()
 }
 
-func (m *machine) diagnosedFaults() []*fault {
-	return slices.DeleteFunc(slices.Clone(m.faults), func(f *fault) bool { return !f.present || !f.diagnosed })
-}
-
-// attend replaces the parts that have arrived, as far as the ticket allows it.
+// attend reads the ticket when its delay is over, and replaces the parts that have arrived, as far as the ticket allows it.
 func (m *machine) attend(ticket *pluginfleet.Ticket) {
 	now := m.r.now()
 	var ready []*fault
 	blocked := false
-	faults := m.diagnosedFaults()
-	for _, f := range faults {
+	for _, f := range m.faults {
 		switch {
+		case !f.isDiagnosed():
+		case !f.ordered:
+			m.read(f)
 		case now < f.partArrives:
 		case f.part.needsBoot() && ticket.SafeToSwitchOff.Status != metav1.ConditionTrue:
 			blocked = true
@@ -79,26 +79,87 @@ func (m *machine) attend(ticket *pluginfleet.Ticket) {
 			ready = append(ready, f)
 		}
 	}
+	nothingToReplace := !slices.ContainsFunc(m.faults, (*fault).isDiagnosed)
 	switch {
+	case m.rebooting:
 	case len(ready) > 0:
 		m.replace(ready, ticket.AutoRelease)
-	case blocked && m.idleTime() > roundTime && !m.visit.held:
+	case blocked && m.idleTime() > patience && !m.visit.held:
 		m.visit.held = true
 		m.r.score.holds++
 		m.r.startPlugin("hold", m.name, "--urgent", "--reason=replacement")
-	case len(faults) == 0 && now-max(m.visit.lastWork, m.availableSince) >= noFaultFoundTime:
+	case nothingToReplace && now-max(m.visit.lastWork, m.availableSince) >= noFaultFoundTime:
+		m.r.score.visits++
 		m.r.score.noFaultFound++
 		m.release()
 	}
 }
 
-// replace installs new parts. It finishes before the next round.
+// read ends a hung job, and orders the part if no reboot is left to try. In a dry run, a person makes that reboot.
+func (m *machine) read(f *fault) {
+	if _, listed := m.visit.listed[f]; !listed {
+		m.visit.listed[f] = m.r.now()
+	}
+	if m.r.now() < m.visit.listed[f]+m.r.delay || m.rebooting {
+		return
+	}
+	for _, s := range m.seats {
+		if s.job != nil && s.job.hung {
+			s.endJob()
+		}
+	}
+	switch {
+	case !m.awaitsReboot(f):
+		m.order(f)
+	case m.r.mode == dryRun && (f.isReportedBroken() || !m.runsSoundJob()):
+		m.rebootByHand(f)
+	}
+}
+
+// awaitsReboot reports whether Fettle or a person has yet to try the policy's reboot for a fault.
+func (m *machine) awaitsReboot(f *fault) bool {
+	switch {
+	case !m.r.rebootsFor.Has(f.finalReason()):
+		return false
+	case m.r.mode == dryRun:
+		return !f.rebootedByHand
+	}
+	repairs := slices.Collect(maps.Values(m.repairs))
+	return len(repairs) > 0 && !slices.ContainsFunc(repairs, (*fettlev1alpha1.Maintenance).Quarantines)
+}
+
+func (m *machine) order(f *fault) {
+	m.r.logf("%s gets an order for %q", m.name, f.name())
+	f.ordered = true
+	f.partArrives = m.r.now() + f.deliveryTime()
+}
+
+// rebootByHand reboots the node without Fettle. The person watches, and orders the part if the fault is still reported.
+func (m *machine) rebootByHand(f *fault) {
+	m.r.logf("%s is rebooted by hand", m.name)
+	m.r.score.manualReboots++
+	f.rebootedByHand = true
+	m.rebooting = true
+	m.evictJobs()
+	m.r.skipper.Wake()
+	go func() { _ = m.r.agents.Reboot(m.r.t.Context(), m.index, rebootTime) }() // it fails only when the replay ends
+	m.after(rebootTime+checkTime, func() {
+		m.rebooting = false
+		delete(m.visit.listed, f)
+		if f.reported {
+			m.order(f)
+		}
+	})
+}
+
+// replace installs new parts.
 func (m *machine) replace(faults []*fault, autoRelease bool) {
-	anonymous := slices.ContainsFunc(faults, func(f *fault) bool { return !f.part.hasSerial() })
+	m.r.score.visits++
+	anonymous := slices.ContainsFunc(faults, func(f *fault) bool { return !f.getsNewSerial() })
 	if anonymous || !autoRelease || m.visit.held {
 		m.visit.needsRelease = true
 	}
-	m.visit.lastWork = m.r.now()
+	m.swapping = true
 	m.unplugged = slices.ContainsFunc(faults, func(f *fault) bool { return f.part.needsBoot() })
 	m.updatePower()
 	m.after(swapTime, func() {
@@ -111,30 +172,45 @@ func (m *machine) replace(faults []*fault, autoRelease bool) {
 		for _, f := range faults {
 			m.changeSerial(f)
 		}
+	})
+	m.after(swapTime+releaseTime, func() {
+		m.swapping = false
+		m.visit.lastWork = m.r.now()
+		if m.visit.held && slices.ContainsFunc(faults, (*fault).outlastsItsPart) { // the first release ends only the hold, and says so
+			m.after(checkTime, func() { m.r.startPlugin("release", m.name) })
+		}
 		if m.visit.needsRelease {
-			m.after(releaseTime, m.release)
+			m.release()
 		}
 	})
 }
 
+// swapPart ends a false alarm without a part, as if the technician had corrected its sensor.
 func (m *machine) swapPart(f *fault) {
-	m.r.score.replacements++
+	if f.isFalseAlarm() {
+		m.r.score.noFaultFound++
+	} else {
+		m.r.score.replacements++
+	}
 	if !f.needsTwoParts || f.replaced {
 		m.cure(f)
 		return
 	}
 	m.r.logf("%s fault %q outlasts a replacement", m.name, f.name())
 	f.replaced = true
-	f.partArrives = m.r.now() + secondReplacement
+	f.ordered = false
 	f.ticketDue = 0
-	if f.hiddenFor > 0 { // nobody knows yet that the new part has the fault
-		f.diagnosed = false
-		m.setReported(f, false)
+	delete(m.visit.listed, f)
+	if f.hiddenFor == 0 {
+		m.order(f)
+		return
 	}
+	f.diagnosed = false // nobody knows yet that the new part has the fault
+	m.setReported(f, false)
 }
 
 func (m *machine) changeSerial(f *fault) {
-	if f.part.hasSerial() {
+	if f.getsNewSerial() {
 		must.NoError(m.r.t, m.r.agents.ReplacePart(m.r.t.Context(), m.index, f.part.address(f.slot)))
 	}
 }

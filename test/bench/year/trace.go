@@ -1,5 +1,5 @@
-// Package year replays a trace of faults through the real controller in simulated time, and scores how well the shipped rules keep
-// jobs and faulty hardware apart. docs/development/benchmarks.md describes the model.
+// Package year replays a trace of faults through the real controller in simulated time, and counts the GPU hours that are lost with
+// and without its repairs. docs/development/benchmarks.md describes the model.
 package year
 
 import (
@@ -8,7 +8,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"math/rand/v2"
 	"slices"
 	"time"
 )
@@ -22,6 +21,7 @@ const (
 	never = 2 * maxDays * day
 
 	hardwareLevel        = "Hardware Failure"
+	falseAlarmLevel      = "False alarm"
 	faultStart, faultEnd = "fault_start", "fault_end"
 )
 
@@ -29,6 +29,8 @@ const (
 type faultType struct{ Level, Class, Desc string }
 
 func (t faultType) isHardware() bool { return t.Level == hardwareLevel }
+
+func (t faultType) isFalseAlarm() bool { return t.Level == falseAlarmLevel }
 
 func (t faultType) name() string { return t.Class + ": " + t.Desc }
 
@@ -118,13 +120,13 @@ func (t trace) length() time.Duration {
 			last = max(last, i.end)
 		}
 	}
-	return (last + secondReplacement).Truncate(month) + month
+	return (last + deliveryTime).Truncate(month) + month
 }
 
 // generateMonth returns one fault for every eight nodes. Half are of hardware, of any known type. A quarter end within an hour, and
 // the others within a week.
 func generateMonth(nodes int, seed uint64) (all trace) {
-	random := rand.New(rand.NewPCG(seed, 0))
+	random := newRandom(seed, monthStream, 0)
 	types := slices.SortedFunc(maps.Keys(symptoms), func(a, b faultType) int { return cmp.Compare(a.name(), b.name()) })
 	for n := range max(nodes/8, 1) {
 		i := incident{faultType: faultType{"Other Failure", "Unknown Error", "Unknown Error"}, server: fmt.Sprint(random.IntN(nodes))}
@@ -141,8 +143,4 @@ func generateMonth(nodes int, seed uint64) (all trace) {
 	}
 	slices.SortStableFunc(all, func(a, b incident) int { return cmp.Compare(a.start, b.start) })
 	return all
-}
-
-func between(random *rand.Rand, low, high time.Duration) time.Duration {
-	return (low + time.Duration(random.Int64N(int64(high-low)))).Truncate(time.Second)
 }

@@ -2,54 +2,19 @@ package year
 
 import (
 	"cmp"
-	"io/fs"
-	"os"
-	"path/filepath"
 	"slices"
 
 	corev1 "k8s.io/api/core/v1"
 	eventsv1 "k8s.io/api/events/v1"
 	apimeta "k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/runtime/serializer"
-	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
-	readinessv1alpha1 "github.com/fettle-dev/fettle/api/readiness/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/decide/status"
-	"github.com/fettle-dev/fettle/test/must"
-	"github.com/fettle-dev/fettle/test/programs"
 	"github.com/fettle-dev/fettle/test/simcluster"
 	"github.com/fettle-dev/fettle/test/simcluster/memapi"
 )
-
-// install creates the shipped rules and policies. It only sets the mode of repairs, and selects the jobs.
-func (r *replay) install() {
-	root, err := programs.RepoRoot()
-	must.NoError(r.t, err)
-	deploy := os.DirFS(filepath.Join(root, "deploy"))
-	rules, err := fs.Glob(deploy, "examples/*.yaml")
-	must.NoError(r.t, err)
-	decoder := serializer.NewCodecFactory(r.Scheme(), serializer.EnableStrict).UniversalDeserializer()
-	for _, path := range append(rules, "repair/repairpolicy.yaml", "rollouts/fleetpolicy.yaml") {
-		text, err := fs.ReadFile(deploy, path)
-		must.NoError(r.t, err)
-		object, _, err := decoder.Decode(text, nil, nil)
-		must.NoError(r.t, err)
-		switch o := object.(type) {
-		case *readinessv1alpha1.NodeReadinessRule:
-			if o.Spec.Taint.Effect == corev1.TaintEffectPreferNoSchedule { // it has no effect while jobs wait for every node
-				continue
-			}
-		case *fettlev1alpha1.RepairPolicy:
-			o.Spec.Mode = cmp.Or(r.mode, fettlev1alpha1.RepairAutomatic)
-		case *fettlev1alpha1.FleetPolicy:
-			o.Spec.PodNonInterruptLabels = &metav1.LabelSelector{MatchLabels: jobLabels}
-		}
-		must.NoError(r.t, r.Create(r.t.Context(), object.(client.Object)))
-	}
-}
 
 // observe passes a write to the test's goroutine.
 func (r *replay) observe(w memapi.Write) {
@@ -60,7 +25,7 @@ func (r *replay) observe(w memapi.Write) {
 	case *corev1.Node:
 		on(o.Name, func(m *machine) { m.observeNode(o) })
 	case *corev1.Pod:
-		on(o.Spec.NodeName, func(m *machine) { m.observePod(w) })
+		on(o.Spec.NodeName, func(m *machine) { m.observePod(o.Name, w) })
 	case *fettlev1alpha1.Maintenance:
 		on(o.Spec.NodeName, func(m *machine) { m.observeRepair(o, w.New != nil) })
 	case *fettlev1alpha1.RepairPolicy:
@@ -77,17 +42,18 @@ func (m *machine) observeNode(node *corev1.Node) {
 	m.state.ready = ready.Status == corev1.ConditionTrue
 	m.state.cordoned = node.Spec.Unschedulable
 	m.state.tainted = len(node.Spec.Taints) > 0
-	if ready.Status == corev1.ConditionFalse { // only the agent's own reboot is orderly
-		m.loseJob()
+	if ready.Status == corev1.ConditionFalse { // only a reboot is orderly
+		m.evictJobs()
 	}
 }
 
-func (m *machine) observePod(w memapi.Write) {
+func (m *machine) observePod(name string, w memapi.Write) {
+	i := slices.IndexFunc(m.seats, func(s *seat) bool { return s.pod != nil && s.pod.Name == name })
 	if w.Request.User == simcluster.ControllerUser {
-		m.loseJob()
+		m.seats[i].evict()
 	}
 	if w.New == nil {
-		m.pod = nil
+		m.seats[i].pod = nil
 	}
 }
 

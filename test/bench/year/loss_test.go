@@ -1,0 +1,118 @@
+package year
+
+import (
+	"math"
+	"testing"
+	"time"
+)
+
+var (
+	deadLink = hardware("Parameter Plane Cable", "Link Down")
+	narrow   = hardware("GPU", "GPU PCI link width low")
+)
+
+// sharedNode is the first node with several seats.
+const sharedNode = 2 * groupSize
+
+func TestBestPossible(t *testing.T) {
+	const hour, swap, reboot = time.Hour, 40.0 / 60, 10.0 / 60
+	twice := on(0, lostGPU, hour, 5*hour)
+	twice.needsTwoParts = true
+	for name, c := range map[string]struct {
+		faults []fault
+		hours  float64
+		visits int
+	}{
+		"an outage":                        {[]fault{on(0, outage, hour, 4*hour)}, 3, 0},
+		"a fault that a reboot cures":      {[]fault{on(0, lostGPU, hour, 2*hour)}, reboot, 0},
+		"a broken GPU":                     {[]fault{on(0, lostGPU, hour, 5*hour)}, 4 + swap, 1},
+		"a bad new part":                   {[]fault{twice}, 4 + 24 + 2*swap, 2},
+		"a fan is swapped under a job":     {[]fault{on(0, fan, hour, day)}, 0, 1},
+		"a narrow link needs a power-off":  {[]fault{on(0, narrow, hour, day)}, swap, 1},
+		"overlapping faults count once":    {[]fault{on(0, outage, hour, 4*hour), on(0, deadLink, 2*hour, 5*hour)}, 4 + swap, 1},
+		"a shared node loses only a share": {[]fault{on(sharedNode, lostGPU, hour, 5*hour)}, 1 + swap, 1},
+		"the end of the replay":            {[]fault{on(0, lostGPU, day, never)}, 24, 0},
+		"false alarms":                     {drawFalseAlarms(manyFans(), 1, 1), 0, 0},
+	} {
+		got := scenario{faults: c.faults, nodes: 12, length: 2 * day}.bestPossible()
+		if math.Abs(got.lost.sum()-c.hours) > 1e-9 || got.Visits != c.visits {
+			t.Errorf("%s: got %.2f hours and %d visits, want %.2f and %d", name, got.lost.sum(), got.Visits, c.hours, c.visits)
+		}
+	}
+}
+
+func manyFans() (all []fault) {
+	for range faultsPerFalseAlarm {
+		all = append(all, on(0, fan, 0, day))
+	}
+	return all
+}
+
+// TestLosses compares the hours of one cause with what the model's values give, to within half an hour.
+func TestLosses(t *testing.T) {
+	const hour = time.Hour
+	transient := on(0, lostGPU, hour, 2*hour)
+	hidden := on(0, hardware("GPU", "GPU DBE(Double Bit ECC) > Threshold"), hour, 5*hour)
+	hanging := on(0, deadLink, hour, 5*hour)
+	hanging.hangsJobs = true
+	alarm := on(0, fan, hour, never)
+	alarm.Level = falseAlarmLevel
+	type counts struct{ visits, parts, manualReboots, soundJobsLost int }
+	for name, c := range map[string]struct {
+		scenario
+		cause cause
+		hours float64
+		want  counts
+	}{
+		"Fettle reboots at once":         {scenario{faults: []fault{transient}, delay: longDelay}, toWaiting, 0.2, counts{}},
+		"a person reboots after a delay": {scenario{faults: []fault{transient}, delay: longDelay, mode: dryRun}, toWaiting, 8.7, counts{manualReboots: 1}},
+		"a quarantine needs a part":      {scenario{faults: []fault{transient}, mode: noReboots}, toParts, 24.7, counts{visits: 1, parts: 1}},
+		"a part is ordered when its ticket is read": {
+			scenario{faults: []fault{on(0, lostGPU, hour, 5*hour)}, delay: longDelay}, toWaiting, 8.5, counts{visits: 1, parts: 1},
+		},
+		"a part takes as long as in the trace": {
+			scenario{faults: []fault{on(0, lostGPU, hour, 5*hour)}, delay: longDelay}, toParts, 4.7, counts{visits: 1, parts: 1},
+		},
+		"a job makes no progress on a hidden fault": {scenario{faults: []fault{hidden}}, toWaiting, 2.5, counts{visits: 1, parts: 1}},
+		"the GPU test finds it sooner":              {scenario{faults: []fault{hidden}, mode: gpuTest}, toWaiting, 0.8, counts{visits: 1, parts: 1}},
+		"four nodes lose their work since the checkpoint": {
+			scenario{faults: []fault{on(0, outage, 2*hour, 3*hour)}, nodes: 4, operate: oneJob(day)}, toJobs, 4 * 52.0 / 60, counts{},
+		},
+		"a ticket ends a job that hangs on a dead link": {
+			scenario{faults: []fault{hanging}, nodes: 4, delay: shortDelay, operate: oneJob(month)}, toWaiting, 1.3, counts{visits: 1, parts: 1},
+		},
+		"a broken GPU costs its neighbours their jobs": {
+			scenario{faults: []fault{on(sharedNode, lostGPU, hour, 5*hour)}}, toClosing, 0.75 * 5, counts{visits: 1, parts: 1, soundJobsLost: 3},
+		},
+		"a false alarm needs a visit": {
+			scenario{faults: []fault{alarm}, nodes: 4, operate: oneJob(hour)}, toClosing, 24.8, counts{visits: 1},
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			if c.nodes == 0 {
+				c.nodes = sharedNode + 1
+			}
+			c.seed = 1
+			c.length = 2 * day
+			s := smallReplay(t, c.scenario)
+			got := counts{s.visits, s.replacements, s.manualReboots, s.soundJobsLost}
+			if math.Abs(s.lost[c.cause]-c.hours) > 0.5 || got != c.want {
+				t.Errorf("got %.2f hours and %+v, want %.2f and %+v", s.lost[c.cause], got, c.hours, c.want)
+			}
+			if best := c.bestPossible().lost.sum(); s.lost.sum() < best {
+				t.Errorf("got %.2f lost hours, which is less than the best possible %.2f", s.lost.sum(), best)
+			}
+		})
+	}
+}
+
+func TestTimetablesDoNotDependOnTheRun(t *testing.T) {
+	often, seldom := smallJobs(1, 7), smallJobs(1, 7)
+	for now := time.Duration(0); now < month; now += time.Hour {
+		often.next(now)
+	}
+	if a, b := often.next(month), seldom.next(month); a != b || a.from > month || a.to <= month {
+		t.Errorf("got %+v and %+v, want the same job, which runs at %s", a, b, month)
+	}
+}
