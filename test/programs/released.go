@@ -32,6 +32,22 @@ func Released(ctx context.Context, commit string) (string, error) {
 	})
 }
 
+// ReleasedPlugin returns the path of a commit's kubectl-fettle. It has its own cache entry, because most users of Released do
+// not need it.
+func ReleasedPlugin(ctx context.Context, commit string) (string, error) {
+	sources, err := Released(ctx, commit)
+	if err != nil {
+		return "", err
+	}
+	dir, err := cache.Get(ctx, "released", commit+"-plugin", func(ctx context.Context, dir string) error {
+		return Go(ctx, sources, "build", "-buildvcs=false", "-o", dir, "./cmd/kubectl-fettle")
+	})
+	if err != nil {
+		return "", err
+	}
+	return filepath.Join(dir, "kubectl-fettle"), nil
+}
+
 func runIn(ctx context.Context, dir, program string, args ...string) error {
 	cmd := exec.CommandContext(ctx, program, args...)
 	cmd.Dir = dir

@@ -165,7 +165,7 @@ func (f *fleet) assertRanOnce(t *testing.T, nodes ...string) {
 	}
 }
 
-// nodeHistory records the cordons and reboots of nodes from a watch.
+// nodeHistory records the cordons, taints and reboots of nodes from a watch.
 type nodeHistory struct {
 	cancel context.CancelFunc
 	done   chan struct{}
@@ -177,6 +177,8 @@ type nodeHistory struct {
 	maxCordoned int
 	order       []string
 	uncordons   int
+	// taints has the key of each taint that a node has had.
+	taints map[string]bool
 	// boots lists the boot IDs of each node.
 	boots map[string][]string
 	err   error
@@ -194,7 +196,7 @@ func (f *fleet) watchNodesWith(t *testing.T, selector string) *nodeHistory {
 	list, err := f.Kube.CoreV1().Nodes().List(t.Context(), metav1.ListOptions{LabelSelector: selector})
 	must.NoError(t, err)
 	ctx, cancel := context.WithCancel(t.Context())
-	s := &nodeHistory{cancel: cancel, done: make(chan struct{}), cordoned: map[string]bool{}, boots: map[string][]string{}}
+	s := &nodeHistory{cancel: cancel, done: make(chan struct{}), cordoned: map[string]bool{}, taints: map[string]bool{}, boots: map[string][]string{}}
 	for i := range list.Items {
 		s.observe(&list.Items[i])
 	}
@@ -235,6 +237,9 @@ func (s *nodeHistory) observe(node *corev1.Node) {
 		s.uncordons++
 		delete(s.cordoned, node.Name)
 	}
+	for _, taint := range node.Spec.Taints {
+		s.taints[taint.Key] = true
+	}
 	if boot := node.Status.NodeInfo.BootID; boot != "" && !slices.Contains(s.boots[node.Name], boot) {
 		s.boots[node.Name] = append(s.boots[node.Name], boot)
 	}
@@ -270,6 +275,17 @@ func (s *nodeHistory) assertNoUncordon(t *testing.T) {
 	<-s.done
 	if s.err != nil || s.uncordons > 0 {
 		t.Errorf("%v had %d uncordons (error %v), want none", s.order, s.uncordons, s.err)
+	}
+}
+
+// assertStayedOpen ends the history, and fails the test if a node had a cordon or the taint, however briefly.
+func (s *nodeHistory) assertStayedOpen(t *testing.T, taint string) {
+	t.Helper()
+	s.cancel()
+	<-s.done
+	must.NoError(t, s.err)
+	if len(s.order) > 0 || s.taints[taint] {
+		t.Errorf("saw cordons of %v and the taints %v, want no cordon and no %s", s.order, slices.Sorted(maps.Keys(s.taints)), taint)
 	}
 }
 

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"os/exec"
+	"slices"
 	"strings"
 	"testing"
 
@@ -23,49 +24,131 @@ import (
 const (
 	machineCheck = "mce: [Hardware Error]: CPU 0: Machine Check Exception: 5 Bank 4: b200000000070f0f"
 	serviceTaint = "readiness.k8s.io/hardware-service"
+	cniFault     = "CNIConfigInvalid"
 )
 
-// TestLiveUpgradeWithQuarantine upgrades 0.4.0 during the work of TestLiveUpgrade, while its shipped policy has a further node in
-// quarantine. In a cluster, helm upgrade replaces the controller and the agents at once, so either can be first.
+// upgradeSource is a release from which a test upgrades.
+type upgradeSource struct {
+	version, commit string
+	hasSilences     bool
+}
+
+// TestLiveUpgradeWithQuarantine upgrades a release during the work of TestLiveUpgrade, while its shipped policy has a further node in
+// quarantine. If the release has silences, one of them keeps another faulty node open. In a cluster, helm upgrade replaces the
+// controller and the agents at once, so either can be first.
 func TestLiveUpgradeWithQuarantine(t *testing.T) {
 	tier.Full(t)
 	t.Parallel()
-	for _, order := range []upgradeOrder{controllerFirst, agentsFirst} {
-		t.Run(order.name, func(t *testing.T) {
-			log := fakenvml.NewHost(t).NewKernelLog()
-			u := newLiveUpgrade(t, stack.Options{
-				Release:   release040,
-				Nodes:     []string{"up-f"},
-				Binds:     []machines.Bind{{Source: log.Path, Target: "/srv/kmsg"}},
-				HelmFlags: []string{"--set=repairPolicy.spec.mode=Automatic,repairPolicy.spec.verify.soak=1s"},
-			})
-			node := u.Node(u.spares[0])
-			opened := u.quarantine(node, log)
-			closed := await.All(u.keepsQuarantine(opened), u.TakesPods(node.Name, false), u.Tainted(node.Name, serviceTaint, true))
-			untouched := await.All(closed, u.hasRun(node.Name, nil, 0))
-			history := u.watchNodesWith(t, "kubernetes.io/hostname="+node.Name)
+	for _, from := range []upgradeSource{
+		{version: "0.5.0", commit: release050, hasSilences: true},
+		{version: "0.4.0", commit: release040},
+	} {
+		for _, order := range []upgradeOrder{controllerFirst, agentsFirst} {
+			t.Run(from.version+" "+order.name, func(t *testing.T) { upgradeWithQuarantine(t, from, order) })
+		}
+	}
+}
 
-			u.across(order.first, await.All(u.startWork(), untouched))
-			u.across(order.second, await.All(u.continueWork(), untouched))
-			u.finishWork()
-			u.across(nil, untouched)
+func upgradeWithQuarantine(t *testing.T, from upgradeSource, order upgradeOrder) {
+	spares := []string{"up-f"}
+	if from.hasSilences {
+		spares = append(spares, "up-g")
+	}
+	log := fakenvml.NewHost(t).NewKernelLog()
+	u := newLiveUpgrade(t, stack.Options{
+		Release:   from.commit,
+		Nodes:     spares,
+		Binds:     []machines.Bind{{Source: log.Path, Target: "/srv/kmsg"}},
+		HelmFlags: []string{"--set=repairPolicy.spec.mode=Automatic,repairPolicy.spec.verify.soak=1s"},
+	})
+	node := u.Node(u.spares[0])
+	opened := u.quarantine(node, log)
+	closed := await.All(u.keepsQuarantine(opened), u.TakesPods(node.Name, false), u.Tainted(node.Name, serviceTaint, true))
+	untouched := await.All(closed, u.hasRun(node.Name, nil, 0))
+	history := u.watchNodesWith(t, "kubernetes.io/hostname="+node.Name)
+	var silenced *silencedNode
+	if from.hasSilences {
+		silenced = u.silence(u.spares[1])
+		untouched = await.All(untouched, u.keepsSilence(silenced.name))
+	}
 
-			// The technician's power cycle empties the kernel log. The new agent must remember the fault that the old one found.
-			must.NoError(t, node.StopAgent(t.Context()))
-			node.Machine.Kill()
-			must.NoError(t, node.Machine.PowerOn(t.Context()))
-			u.across(nil, await.All(closed, u.awaitsRelease(node.Name)))
-			ticket := u.fettle("ticket", node.Name)
-			for _, want := range []string{"HardwareError", machineCheck, "kubectl fettle release " + node.Name} {
-				if !strings.Contains(ticket, want) {
-					t.Errorf("the ticket lacks %q:\n%s", want, ticket)
-				}
-			}
-			history.assertNoUncordon(t)
+	u.across(order.first, await.All(u.startWork(), untouched))
+	u.across(order.second, await.All(u.continueWork(), untouched))
+	u.finishWork()
+	u.across(nil, untouched)
 
-			u.fettle("release", node.Name, "--yes", "--wait", "--timeout=5m")
-			u.across(nil, await.All(u.TakesPods(node.Name, true), u.Tainted(node.Name, serviceTaint, false), u.hasRun(node.Name, nil, 1)))
-		})
+	// The technician's power cycle empties the kernel log. The new agent must remember the fault that the old one found.
+	must.NoError(t, node.StopAgent(t.Context()))
+	node.Machine.Kill()
+	must.NoError(t, node.Machine.PowerOn(t.Context()))
+	u.across(nil, await.All(closed, u.awaitsRelease(node.Name)))
+	ticket := u.fettle("ticket", node.Name)
+	for _, want := range []string{"HardwareError", machineCheck, "kubectl fettle release " + node.Name} {
+		if !strings.Contains(ticket, want) {
+			t.Errorf("the ticket lacks %q:\n%s", want, ticket)
+		}
+	}
+	history.assertNoUncordon(t)
+
+	u.fettle("release", node.Name, "--yes", "--wait", "--timeout=5m")
+	u.across(nil, await.All(u.TakesPods(node.Name, true), u.Tainted(node.Name, serviceTaint, false), u.hasRun(node.Name, nil, 1)))
+
+	if from.hasSilences {
+		u.endSilence(silenced)
+	}
+}
+
+// silencedNode is a faulty node, with its history since a silence opened it.
+type silencedNode struct {
+	name    string
+	history *nodeHistory
+}
+
+// silence breaks the CNI configuration of a node, waits for the taint, and silences the fault with the released plugin. Call it before
+// startWork, whose policy repairs this fault at once.
+func (u *liveUpgrade) silence(node string) *silencedNode {
+	t := u.t
+	plugin, err := programs.ReleasedPlugin(t.Context(), u.release)
+	must.NoError(t, err)
+	must.NoError(t, u.Node(node).BreakCNI(t.Context()))
+	await.For(t, "the taint", u.Tainted(node, networkTaint, true), u.hasCNIFault(node, false))
+	u.runPlugin(plugin, "silence", node, cniFault, "--for=7d", "--comment=false alarm", "--yes")
+	await.For(t, "the silence to open the node", u.keepsSilence(node))
+	return &silencedNode{name: node, history: u.watchNodesWith(t, "kubernetes.io/hostname="+node)}
+}
+
+// keepsSilence checks that a node still has its silenced fault, is open, and has had no repair.
+func (u *liveUpgrade) keepsSilence(node string) await.Check {
+	return await.All(u.hasCNIFault(node, true), u.TakesPods(node, true), u.Tainted(node, networkTaint, false), u.repairIs(node, ""), u.hasRun(node, nil, 0))
+}
+
+// endSilence ends the only silence with the new plugin. The taint and the repair that follow show that nothing else kept the node open.
+func (u *liveUpgrade) endSilence(node *silencedNode) {
+	t := u.t
+	must.NoError(t, u.keepsSilence(node.name)(t.Context()))
+	node.history.assertStayedOpen(t, networkTaint)
+	silence, err := u.ControlPlane.Kubectl(t.Context(), "get", "silences", "--output=jsonpath={.items[*].metadata.name}")
+	must.NoError(t, err)
+	u.fettle("silence", "end", silence, "--yes")
+	await.For(t, "the fault to count again",
+		u.hasCNIFault(node.name, false), u.Tainted(node.name, networkTaint, true), u.TakesPods(node.name, false),
+		u.repairIs(node.name, "Working runPackage="), u.hasRun(node.name, steps[:1], 0))
+}
+
+// hasCNIFault checks that a Host has the fault of BreakCNI, and whether it is silenced.
+func (u *liveUpgrade) hasCNIFault(node string, silenced bool) await.Check {
+	matches := func(f fettlev1alpha1.HostFault) bool {
+		return f.Reason == cniFault && f.IsOpen() && f.Silenced == silenced
+	}
+	return func(ctx context.Context) error {
+		host, err := u.GetHost(ctx, node)
+		if err != nil {
+			return err
+		}
+		if !slices.ContainsFunc(host.Status.Faults, matches) {
+			return fmt.Errorf("node %s has the faults %+v, want an open %s with silenced=%t", node, host.Status.Faults, cniFault, silenced)
+		}
+		return nil
 	}
 }
 
@@ -128,7 +211,13 @@ func (u *liveUpgrade) awaitsRelease(node string) await.Check {
 // fettle runs a command of the new plugin that must succeed, and returns its output.
 func (u *liveUpgrade) fettle(args ...string) string {
 	u.t.Helper()
-	cmd := exec.CommandContext(u.t.Context(), programs.Path(u.t, "kubectl-fettle"), args...)
+	return u.runPlugin(programs.Path(u.t, "kubectl-fettle"), args...)
+}
+
+// runPlugin is fettle for the plugin at a path.
+func (u *liveUpgrade) runPlugin(path string, args ...string) string {
+	u.t.Helper()
+	cmd := exec.CommandContext(u.t.Context(), path, args...)
 	cmd.Env = []string{"KUBECONFIG=" + u.ControlPlane.Kubeconfig(), "HOME=" + u.t.TempDir()}
 	out, err := cmd.CombinedOutput()
 	if err != nil {

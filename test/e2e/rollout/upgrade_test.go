@@ -26,6 +26,7 @@ import (
 const (
 	release020 = "05541c18"
 	release040 = "704b3b14"
+	release050 = "44fdc58c"
 	// bootLog gets a line at every boot.
 	bootLog     = "/var/lib/boots"
 	bootLogUnit = "[Service]\nType=oneshot\nExecStart=/bin/sh -c 'echo boot >> " + bootLog + "'\n[Install]\nWantedBy=multi-user.target\n"
