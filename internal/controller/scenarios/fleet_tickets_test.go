@@ -77,7 +77,8 @@ func TestFleetListsANodeWhoseRepairWaitsForAJobThatMayHang(t *testing.T) {
 	tier.Integration(t)
 	fleetSetup{gpuNodes: 8}.run(t, func(g *gpuFleet) {
 		asksForJobs := g.ticketsWhere("with a ticket about its jobs", func(t plugin.Ticket) bool {
-			return t.WaitsFor == "pods" && strings.HasPrefix(t.Tasks[0].Action, "end the node's jobs if they hang")
+			return t.WaitsFor == "pods" && strings.HasPrefix(t.Tasks[0].Action, "end the node's jobs if they hang") &&
+				strings.Contains(t.NextSteps()[0].Commands[0], "kubectl drain")
 		})
 		g.startJobs(0, 1)
 		g.failUntilReboot(lostPort, 0)

@@ -75,6 +75,8 @@ type Ticket struct {
 	// ReturnCommand ends the quarantine, the hold or the remembered faults. DrainCommand prepares the node for a technician.
 	ReturnCommand string `json:"returnCommand,omitempty"`
 	DrainCommand  string `json:"drainCommand,omitempty"`
+	// EvictCommand is set if the repair of a cordoned node waits for jobs that may hang.
+	EvictCommand string `json:"evictCommand,omitempty"`
 	// RebootCommand is set if the node was quarantined without a step, because its fault began on several nodes at once.
 	RebootCommand string `json:"rebootCommand,omitempty"`
 	// SilenceCommands overrule each fault that the node reports, for a false alarm.
@@ -396,6 +398,9 @@ func (o *Objects) addHandover(t *Ticket, node *corev1.Node, history []*fettlev1a
 	if len(quarantines) > 0 || slices.ContainsFunc(active, maintenance.Holds) {
 		t.ReturnCommand = hints.Plugin("release", node.Name, "--wait")
 		t.AutoRelease = o.releasesItself(node, quarantines) && !slices.ContainsFunc(active, maintenance.Holds)
+	}
+	if t.WaitsFor == awaitsPods && len(quarantines) == 0 && node.Spec.Unschedulable { // a drain would otherwise leave a cordon behind
+		t.EvictCommand = hints.drain(node.Name)
 	}
 	if len(active) > 0 || len(t.Faults) == 0 {
 		return

@@ -161,6 +161,7 @@ func (all *nextSteps) offer(purpose string, commands ...string) {
 // NextSteps returns how the node is handed over, and how the ticket ends.
 func (t *Ticket) NextSteps() []NextStep {
 	var all nextSteps
+	all.offer("If the node's jobs hang, evict them, so that the repair starts:", t.EvictCommand)
 	all.offer("The nodes return when the common fault ends. To try a reboot of this one, run:", t.RebootCommand)
 	all.offer("To drain the node for a technician, run:", t.DrainCommand)
 	for _, a := range t.AgentCommands {
