@@ -16,7 +16,7 @@ func drawChart(subtitle string, results []result) string {
 	const (
 		width, margin           = 860, 16
 		barLeft, longestBar     = 250, 370
-		visitsEnd, rebootsEnd   = 730, width - margin
+		visitsEnd, rebootsEnd   = 710, width - margin
 		top, rowHeight, barSize = 72, 30, 20
 		legendColumns           = 3
 	)

@@ -16,7 +16,7 @@ type result struct {
 	Visits        int     `json:"visits"`
 	Parts         int     `json:"parts"`
 	ManualReboots int     `json:"manualReboots"`
-	SoundJobsLost int     `json:"soundJobsLost"`
+	JobsEvicted   int     `json:"jobsEvicted"`
 
 	lost      losses
 	nodeHours float64
@@ -41,7 +41,7 @@ func (s scenario) comparison() (runs []scenario) {
 
 func (s scenario) resultOf(got *score) result {
 	return result{
-		Name: s.name(), Visits: got.visits, Parts: got.replacements, ManualReboots: got.manualReboots, SoundJobsLost: got.soundJobsLost,
+		Name: s.name(), Visits: got.visits, Parts: got.replacements, ManualReboots: got.manualReboots, JobsEvicted: got.total().jobsEvicted,
 		lost: got.lost, nodeHours: s.nodeHours(),
 	}
 }
@@ -62,9 +62,9 @@ func printResults(w io.Writer, results []result) {
 		}
 		fmt.Fprintln(w)
 	}
-	fmt.Fprintln(w, "\nRUN\tGPU HOURS LOST PER 1,000\tVISITS\tPARTS\tREBOOTS BY HAND\tSOUND JOBS LOST")
+	fmt.Fprintln(w, "\nRUN\tGPU HOURS LOST PER 1,000\tVISITS\tPARTS\tREBOOTS BY HAND\tSOUND JOBS EVICTED")
 	for _, r := range results {
-		fmt.Fprintf(w, "%s\t%.2f\t%d\t%d\t%d\t%d\n", r.Name, r.rounded().LostPer1000, r.Visits, r.Parts, r.ManualReboots, r.SoundJobsLost)
+		fmt.Fprintf(w, "%s\t%.2f\t%d\t%d\t%d\t%d\n", r.Name, r.rounded().LostPer1000, r.Visits, r.Parts, r.ManualReboots, r.JobsEvicted)
 	}
 	fmt.Fprintln(w)
 }

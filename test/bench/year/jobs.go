@@ -195,10 +195,7 @@ func (s *seat) evict() {
 	case !s.runsSoundJob() || m.r.now() >= s.job.end:
 	case byRollout && s.job.unselected:
 		score.rolloutWork += s.job.stop()
-	case slices.ContainsFunc(m.faults, (*fault).isReportedBroken):
-		score.soundJobsLost++
 	default:
-		score.soundJobsLost++
 		score.ofLast(m.faults).jobsEvicted++
 		m.miss("jobsEvicted", "lost a sound job")
 	}

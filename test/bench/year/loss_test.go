@@ -57,7 +57,7 @@ func TestLosses(t *testing.T) {
 	hanging.hangsJobs = true
 	alarm := on(0, fan, hour, never)
 	alarm.Level = falseAlarmLevel
-	type counts struct{ visits, parts, manualReboots, soundJobsLost int }
+	type counts struct{ visits, parts, manualReboots, jobsEvicted int }
 	for name, c := range map[string]struct {
 		scenario
 		cause cause
@@ -82,7 +82,7 @@ func TestLosses(t *testing.T) {
 			scenario{faults: []fault{hanging}, nodes: 4, delay: shortDelay, operate: oneJob(month)}, toWaiting, 1.3, counts{visits: 1, parts: 1},
 		},
 		"a broken GPU costs its neighbours their jobs": {
-			scenario{faults: []fault{on(sharedNode, lostGPU, hour, 5*hour)}}, toClosing, 0.75 * 5, counts{visits: 1, parts: 1, soundJobsLost: 3},
+			scenario{faults: []fault{on(sharedNode, lostGPU, hour, 5*hour)}}, toClosing, 0.75 * 5, counts{visits: 1, parts: 1, jobsEvicted: 3},
 		},
 		"a false alarm needs a visit": {
 			scenario{faults: []fault{alarm}, nodes: 4, operate: oneJob(hour)}, toClosing, 24.8, counts{visits: 1},
@@ -96,7 +96,7 @@ func TestLosses(t *testing.T) {
 			c.seed = 1
 			c.length = 2 * day
 			s := smallReplay(t, c.scenario)
-			got := counts{s.visits, s.replacements, s.manualReboots, s.soundJobsLost}
+			got := counts{s.visits, s.replacements, s.manualReboots, s.total().jobsEvicted}
 			if math.Abs(s.lost[c.cause]-c.hours) > 0.5 || got != c.want {
 				t.Errorf("got %.2f hours and %+v, want %.2f and %+v", s.lost[c.cause], got, c.hours, c.want)
 			}

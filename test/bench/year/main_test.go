@@ -66,6 +66,9 @@ func runBenchmark(m *testing.M) error {
 	if _, err := os.Stat(filepath.Dir(*chartFile)); err != nil {
 		return fmt.Errorf("CHART: %w", err)
 	}
+	if info, err := os.Stat(*chartFile); err == nil && info.IsDir() {
+		return fmt.Errorf("CHART must be a file, but %s is a directory", *chartFile)
+	}
 	if err := flag.Set("test.run", "^TestBenchmark$"); err != nil {
 		return err
 	}

@@ -52,7 +52,7 @@ type scenario struct {
 func (s scenario) nodeHours() float64 { return float64(s.nodes) * s.length.Hours() }
 
 func (s scenario) name() string {
-	delay := fmt.Sprintf("%g min", s.delay.Minutes())
+	delay := fmt.Sprintf("%.4g min", s.delay.Minutes())
 	if s.delay%time.Hour == 0 {
 		delay = fmt.Sprintf("%g h", s.delay.Hours())
 	}

@@ -43,8 +43,6 @@ type score struct {
 	// These are the node-hours with a sound job, with a broken one, in a storm, and with a fault that the trace has ended.
 	busy, hung, storm, overdue  float64
 	rollouts, unfinished, halts int
-	// soundJobsLost counts all that were evicted for a fault, including those beside a broken GPU and those of false alarms.
-	soundJobsLost int
 	// These count what people have done.
 	visits, replacements, holds, noFaultFound, manualReboots int
 	// notes describe each miss.
