@@ -35,6 +35,7 @@ const privilegesConfig = `checks:
 - {name: kubelet, <<: *slow}
 - {name: neighbour-table, <<: *slow}
 - {name: network-log, <<: *slow}
+- {name: node-storage, <<: *slow}
 - {name: runtime-network, <<: *slow}
 - {name: service-proxy, <<: *slow}
 - {name: storage-log, <<: *slow}
@@ -59,13 +60,16 @@ type expectation func(without, with podOutput) error
 // expectations covers every row of docs/operations/privileges.md, keyed by the check or function and then by the missing
 // privilege. Rows that need no privilege are tested on the pod that has all of them.
 var expectations = map[string]map[string]expectation{
-	"cni-config, cni-addresses, cni-status":    {"/host": doesNotStart, "runAsUser": verdictUnknown("cni-config")},
-	"cni-daemon":                               {"/host": doesNotStart, "runAsUser": verdictUnknown("cni-daemon")},
-	"service-proxy":                            {"hostNetwork": verdictNot("service-proxy", "ok")},
-	"interfaces, default-route":                {"hostNetwork": all(verdictNot("interfaces", "ok"), differs("default-route"))},
-	"root-filesystem, filesystems":             {"/host": doesNotStart},
-	"mount":                                    {"/host": all(doesNotStart, withAllPrivileges(reason("a-mount", "MountNotCheckable")))},
-	"clock, agent-work":                        {allPrivileges: all(verdictNot("clock", "unknown"), verdictNot("agent-work", "unknown"))},
+	"cni-config, cni-addresses, cni-status": {"/host": doesNotStart, "runAsUser": verdictUnknown("cni-config")},
+	"cni-daemon":                            {"/host": doesNotStart, "runAsUser": verdictUnknown("cni-daemon")},
+	"service-proxy":                         {"hostNetwork": verdictNot("service-proxy", "ok")},
+	"interfaces, default-route":             {"hostNetwork": all(verdictNot("interfaces", "ok"), differs("default-route"))},
+	"root-filesystem, filesystems":          {"/host": doesNotStart},
+	"node-storage": {
+		"/host": doesNotStart, "/var/lib/fettle": sameVerdict("node-storage"), "runAsUser": sameVerdict("node-storage"), "CAP_SYSLOG": sameVerdict("node-storage"),
+	},
+	"mount":             {"/host": all(doesNotStart, withAllPrivileges(reason("a-mount", "MountNotCheckable")))},
+	"clock, agent-work": {allPrivileges: all(verdictNot("clock", "unknown"), verdictNot("agent-work", "unknown"))},
 	"disks, raid-arrays, device-mapper, iscsi": {"/host": doesNotStart},
 	"nvme-health, lvm":                         {"/host": doesNotStart},
 	"csi-drivers":                              {"/host": doesNotStart, "runAsUser": verdictUnknown("csi-drivers")},
@@ -77,7 +81,7 @@ var expectations = map[string]map[string]expectation{
 	"kernel-log, storage-log, network-log, gpu-xid, accelerator-log, log-pattern": {"/host": doesNotStart, "CAP_SYSLOG": all(verdictUnknown("kernel-log"), verdictUnknown("storage-log"), verdictUnknown("network-log"), verdictUnknown("a-pattern"))},
 	"gpu-pci, gpu-driver, infiniband":                                             {"/host": doesNotStart},
 	"gpu-nvml, gpu-devices, gpu-recovery, gpu-memory, gpu-nvlink, gpu-fabric, gpu-clocks, gpu-temperature, gpu-mig, gpu-versions, gpu-processes, gpu-device-plugin": {"/host": doesNotStart},
-	"container-runtime, runtime-network, container-images": {"/host": doesNotStart, "runAsUser": all(verdictUnknown("container-runtime"), verdictUnknown("runtime-network"))},
+	"container-runtime, runtime-network, pod-sandboxes, container-images":                                                                                           {"/host": doesNotStart, "runAsUser": all(verdictUnknown("container-runtime"), verdictUnknown("runtime-network"))},
 	"kubelet":                             {"hostNetwork": verdictNot("kubelet", "ok"), "/host": doesNotStart},
 	"systemd-units":                       {"/run/dbus": verdictUnknown("systemd-units"), "runAsUser": verdictUnknown("systemd-units"), "appArmorProfile": unknownIfDBusMediated("systemd-units")},
 	"agent-config":                        {"/etc/fettle": usesDefaultConfig},
@@ -104,15 +108,9 @@ var testedInHostwork = []string{"CAP_CHOWN", "CAP_DAC_OVERRIDE", "CAP_FOWNER", "
 // privileges runs a copy of the DaemonSet's pod without each privilege and checks the effect that docs/operations/privileges.md
 // describes.
 func privileges(t *testing.T, w *fixture) {
-	needs := privilegeRows(t, w)
-	if got, want := slices.Sorted(maps.Keys(expectations)), slices.Sorted(maps.Keys(needs)); !slices.Equal(got, want) {
-		t.Fatalf("the test has expectations for\n%s\nbut the page has the rows\n%s", strings.Join(got, "\n"), strings.Join(want, "\n"))
-	}
-	removed := map[string]bool{allPrivileges: true}
-	for feature, privileges := range needs {
-		// No test environment has SELinux.
-		needs[feature] = slices.DeleteFunc(privileges, func(p string) bool { return p == "seLinuxOptions" || slices.Contains(testedInHostwork, p) })
-		for _, p := range needs[feature] {
+	removed := map[string]bool{}
+	for _, byPrivilege := range expectations {
+		for p := range byPrivilege {
 			removed[p] = true
 		}
 	}
@@ -122,26 +120,37 @@ func privileges(t *testing.T, w *fixture) {
 		"ip route add default dev fettle0 metric 4000; chmod 700 /etc/cni/net.d; iptables --insert FORWARD --in-interface cni0 --jump DROP")
 	defer w.guest(t, "sh", "-euc", "ip link delete fettle0; chmod 755 /etc/cni/net.d; iptables --delete FORWARD --in-interface cni0 --jump DROP")
 	seen := w.runPodsWithout(t, slices.Sorted(maps.Keys(removed)))
-	for feature, privileges := range needs {
-		if len(privileges) == 0 {
-			privileges = []string{allPrivileges}
-		}
-		if got := slices.Sorted(maps.Keys(expectations[feature])); !slices.Equal(got, slices.Sorted(slices.Values(privileges))) {
-			t.Errorf("%s: the test has expectations for %q, but the page lists %q", feature, got, privileges)
-			continue
-		}
-		for _, p := range privileges {
-			if err := expectations[feature][p](seen[p], seen[allPrivileges]); err != nil {
+	for feature, byPrivilege := range expectations {
+		for p, expect := range byPrivilege {
+			if err := expect(seen[p], seen[allPrivileges]); err != nil {
 				t.Errorf("%s without %q: %v", feature, p, err)
 			}
 		}
 	}
 }
 
+// This needs no VM, so that CI notices a new row.
+func TestEachDocumentedPrivilegeHasAnExpectation(t *testing.T) {
+	needs := privilegeRows(t)
+	if got, want := slices.Sorted(maps.Keys(expectations)), slices.Sorted(maps.Keys(needs)); !slices.Equal(got, want) {
+		t.Fatalf("the test has expectations for\n%s\nbut the page has the rows\n%s", strings.Join(got, "\n"), strings.Join(want, "\n"))
+	}
+	for feature, privileges := range needs {
+		// No test environment has SELinux.
+		privileges = slices.DeleteFunc(privileges, func(p string) bool { return p == "seLinuxOptions" || slices.Contains(testedInHostwork, p) })
+		if len(privileges) == 0 {
+			privileges = []string{allPrivileges}
+		}
+		if got := slices.Sorted(maps.Keys(expectations[feature])); !slices.Equal(got, slices.Sorted(slices.Values(privileges))) {
+			t.Errorf("%s: the test has expectations for %q, but the page lists %q", feature, got, privileges)
+		}
+	}
+}
+
 // privilegeRows returns the privileges that each check or function needs, from the second table of docs/operations/privileges.md.
-func privilegeRows(t *testing.T, w *fixture) map[string][]string {
+func privilegeRows(t *testing.T) map[string][]string {
 	t.Helper()
-	page, err := os.ReadFile(w.Path("docs/operations/privileges.md"))
+	page, err := os.ReadFile("../../../docs/operations/privileges.md")
 	must.NoError(t, err)
 	_, table, found := strings.Cut(string(page), "\n| Check or function | Needs | Without it |\n|---|---|---|\n")
 	if !found {
@@ -181,7 +190,7 @@ var commands = map[string][]string{
 	"/host":            {"check", "preflight"},
 	"/run/dbus":        {"check", "preflight"},
 	"/run/fettle":      {"status"},
-	"/var/lib/fettle":  {"preflight"},
+	"/var/lib/fettle":  {"check", "preflight"},
 	"/var/lib/skyhook": {"preflight"},
 	"/var/log/skyhook": {"preflight"},
 	"/etc/fettle":      {"check", "run"},
@@ -392,7 +401,14 @@ func unknownIfDBusMediated(name string) expectation {
 		if _, err := without.w.vm.Exec(context.Background(), "test", "-e", "/sys/kernel/security/apparmor/features/dbus"); err == nil {
 			return verdictUnknown(name)(without, with)
 		}
-		if was, is := with.checks[name], without.checks[name]; was.Verdict != is.Verdict {
+		return sameVerdict(name)(without, with)
+	}
+}
+
+// sameVerdict expects that the check still works without the privilege.
+func sameVerdict(name string) expectation {
+	return func(without, with podOutput) error {
+		if was, is := with.checks[name], without.checks[name]; was.Verdict != is.Verdict || is.Name == "" {
 			return fmt.Errorf("got %+v without the privilege and %+v with it", is, was)
 		}
 		return nil
