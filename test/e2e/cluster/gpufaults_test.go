@@ -89,6 +89,7 @@ func technicianReplacesGPU(c cluster) {
 	c.finishJobs(c.awaitPods("sweep", spare, realnodes.GPUsPerNode))
 	c.logAndAwait("the quarantine", c.Says(faulty.Name, fettlev1alpha1.ConditionQuarantined, corev1.ConditionTrue, ""), c.TakesPods(faulty.Name, false))
 	c.assertBoots(faulty, 2)
+	c.run("kubectl label node " + faulty.Name + " rack=r12")
 	ticket := c.follow(technicianGuide, "2. Write the ticket")
 	c.t.Log(ticket)
 	for _, text := range []string{broken.Address, broken.Serial, "GPU has fallen off the bus", "Job default/" + jobOf(pod)} {
