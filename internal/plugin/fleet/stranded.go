@@ -173,7 +173,7 @@ func (e *nodeExplainer) explainOutOfService(t corev1.Taint) {
 }
 
 func (e *nodeExplainer) offerBackInService(t corev1.Taint) {
-	r := rankFix
+	r := rankUrgent
 	if e.summary.notReady {
 		r = rankUndo
 	}

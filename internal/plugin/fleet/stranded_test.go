@@ -1,6 +1,7 @@
 package fleet
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -87,15 +88,17 @@ func TestCommandsThatFreePods(t *testing.T) {
 	)
 	dead := func(more ...string) texts { return append(texts{silent, longDead, statefulPod}, more...) }
 	for name, test := range map[string]struct{ changes, want texts }{
-		"dead":                 {dead(), texts{"ticket a", "node is off", free, undo, "!" + remove}},
-		"among other commands": {slices.Concat(inQuarantine(), dead(tolerantPod)), texts{"release a", free, remove, undo}},
-		"already Terminating":  {dead(tolerantPod, terminatingPod), texts{free, "!" + remove}},
-		"already tainted":      {dead(tolerantPod, fenced), texts{remove, undo, "!" + free}},
-		"back":                 {texts{fenced}, texts{undo, "wait a", "!set by Kubernetes"}},
+		"dead":                  {dead(), texts{"ticket a", "node is off", free, undo, "!" + remove}},
+		"among other commands":  {slices.Concat(inQuarantine(), dead(tolerantPod)), texts{"release a", free, remove, undo}},
+		"already Terminating":   {dead(tolerantPod, terminatingPod), texts{free, "!" + remove}},
+		"already tainted":       {dead(tolerantPod, fenced), texts{remove, undo, "!" + free}},
+		"back":                  {texts{fenced}, texts{undo, "wait a", "!set by Kubernetes"}},
+		"back without an agent": {texts{fenced, `hosts: [{metadata: {name: other}}]`}, texts{undo}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			why, _ := cluster(t, test.changes...).WhyNode("a", hints)
 			inOrder(t, why.flat(), test.want...)
+			inOrder(t, cmp.Or(why.Short, &why).flat(), undo)
 		})
 	}
 }
