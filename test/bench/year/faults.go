@@ -53,7 +53,7 @@ func (f *fault) partsNeeded() int {
 	return 1
 }
 
-// deliveryTime returns how long the next part takes from its order. The trace tells that only for a first part that was needed.
+// deliveryTime returns how long the next part takes from its order. The trace has that only for a first part that was needed.
 func (f *fault) deliveryTime() time.Duration {
 	if f.replaced || f.isFalseAlarm() || !f.needsPart() {
 		return deliveryTime

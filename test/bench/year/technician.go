@@ -12,7 +12,7 @@ import (
 	"github.com/fettle-dev/fettle/test/must"
 )
 
-// roundTime is how often the replay looks at the ticket list. People react after the scenario's delay.
+// roundTime is how often the replay reads the ticket list. People react after the scenario's delay.
 const roundTime = 5 * time.Minute
 
 // visit is the technician's record of a node, for as long as it is listed.
@@ -51,7 +51,7 @@ func (r *replay) makeRound() {
 	r.at(r.now()+roundTime, r.makeRound)
 }
 
-// mayNeedVisit is false if people could do nothing for the node, whatever its ticket says.
+// mayNeedVisit is false if people could do nothing for the node, whatever is in its ticket.
 func (m *machine) mayNeedVisit() bool {
 	switch {
 	case m.off || m.rebooting || m.swapping:
