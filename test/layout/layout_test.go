@@ -110,17 +110,18 @@ func TestPluginNeedsNoStateFilesOnOtherSystems(t *testing.T) {
 	}
 }
 
-// A labels.Set of a cached Node would compile, and lack the packed labels.
+// A labels.Set of a cached Node, or an index with a user's key, would compile and miss the packed labels.
 func TestControllerSelectsNodesThroughNodeLabels(t *testing.T) {
-	conversion := regexp.MustCompile(`\blabels\.Set\(([^()]*)\)`)
+	read := regexp.MustCompile(`\blabels\.Set\([^()]*\)|\w+\.Labels\[[^]]*]`)
+	ofPodOrByConstant := regexp.MustCompile(`\bpod\.Labels|\[(\w+\.)?\w+Label(Key)?]`)
 	check := func(path string, _ fs.DirEntry, err error) error {
 		if err != nil || !strings.HasSuffix(path, ".go") || strings.HasSuffix(path, "_test.go") {
 			return err
 		}
 		source, err := os.ReadFile(path)
-		for _, found := range conversion.FindAllStringSubmatch(string(source), -1) {
-			if found[1] != "pod.Labels" {
-				t.Errorf("%s has %s; use nodelabels.Set for a Node", path, found[0])
+		for _, found := range read.FindAllString(string(source), -1) {
+			if !ofPodOrByConstant.MatchString(found) {
+				t.Errorf("%s has %s; use nodelabels.Set for a Node", path, found)
 			}
 		}
 		return err

@@ -13,6 +13,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/decide/nodelabels"
 )
 
 // MirrorRecord is the annotation that holds a hash of the values last published for each NodeWright. It is used to
@@ -45,7 +46,7 @@ func mirrorValuesOf(node *corev1.Node, nodeWright string) mirrorValues {
 	return mirrorValues{
 		state:  node.Annotations[nodewrightv1alpha1.NodeStateAnnotation(nodeWright)],
 		status: node.Annotations[key],
-		label:  node.Labels[key],
+		label:  nodelabels.Set(node.Labels).Get(key),
 	}
 }
 

@@ -6,6 +6,8 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
+
+	"github.com/fettle-dev/fettle/internal/decide/nodelabels"
 )
 
 // Field is the part of a Node in which a Sign appears.
@@ -156,7 +158,7 @@ func (s *Sign) find(node *corev1.Node) (value string, found bool) {
 		shutdownOver := s.Key == gracefulShutdown && statusOf(node, string(corev1.NodeReady)) == corev1.ConditionUnknown // no kubelet is left to clear it
 		return "", !shutdownOver
 	case InLabels:
-		value = node.Labels[s.Key]
+		value = nodelabels.Set(node.Labels).Get(s.Key)
 	case InAnnotations:
 		value = node.Annotations[s.Key]
 	}
