@@ -75,7 +75,7 @@ func TestFleetListsALastingFaultWithoutARule(t *testing.T) {
 func TestFleetListsANodeWhoseRepairWaitsForAJobThatMayHang(t *testing.T) {
 	t.Parallel()
 	tier.Integration(t)
-	fleetSetup{gpuNodes: 8}.run(t, func(g *gpuFleet) {
+	fleetSetup{gpuNodes: 8}.runAs(t, "beside a sound job", func(g *gpuFleet) {
 		asksForJobs := g.ticketsWhere("with a ticket about its jobs", func(t plugin.Ticket) bool {
 			return t.WaitsFor == "pods" && strings.HasPrefix(t.Tasks[0].Action, "end the node's jobs if they hang") &&
 				strings.Contains(t.NextSteps()[0].Commands[0], "kubectl drain")
@@ -88,6 +88,16 @@ func TestFleetListsANodeWhoseRepairWaitsForAJobThatMayHang(t *testing.T) {
 		g.endJobs(0)
 		g.within(repairTime, g.rebooted().are(0), g.closed().are(1), g.tickets().none())
 	})
+	for _, size := range []int{4, 8} {
+		fleetSetup{gpuNodes: size}.runAs(t, fmt.Sprintf("another of %d nodes waits for a part", size), func(g *gpuFleet) {
+			g.quarantineFirst(lostGPU)
+			g.startJobs(1)
+			g.failUntilReboot(lostPort, 1)
+			g.after(31*time.Minute, g.tickets().are(0, 1), g.evicted().none())
+			g.endJobs(1)
+			g.within(repairTime, g.rebooted().include(1), g.tickets().are(0))
+		})
+	}
 }
 
 func TestFleetListsTheOpenNodesOfAStormInOneNotification(t *testing.T) {
