@@ -69,8 +69,9 @@ type Reason struct {
 	External bool `json:"-"`
 }
 
-// MayHangJobs reports whether a running job may never end because of the fault.
-func (r Reason) MayHangJobs() bool { return r.Class == Broken || r.HangsJobs }
+// MayHangJobs reports whether a running job may never end because of the fault. What keeps new pods from running can also stop
+// those that have started.
+func (r Reason) MayHangJobs() bool { return r.Class == Broken || r.Closes || r.HangsJobs }
 
 // maxNameLength is the maximum length of a reason name, in bytes.
 const maxNameLength = 63

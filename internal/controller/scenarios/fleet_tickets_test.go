@@ -72,30 +72,41 @@ func TestFleetListsALastingFaultWithoutARule(t *testing.T) {
 	}
 }
 
+func (g *gpuFleet) askedToEndJobs() nodeSet {
+	return g.ticketsWhere("with a ticket about its jobs", func(t plugin.Ticket) bool {
+		return t.WaitsFor == "pods" && strings.HasPrefix(t.Tasks[0].Action, "end the node's jobs if they hang") &&
+			strings.Contains(t.NextSteps()[0].Commands[0], "kubectl drain")
+	})
+}
+
 func TestFleetListsANodeWhoseRepairWaitsForAJobThatMayHang(t *testing.T) {
 	t.Parallel()
 	tier.Integration(t)
-	fleetSetup{gpuNodes: 8}.runAs(t, "beside a sound job", func(g *gpuFleet) {
-		asksForJobs := g.ticketsWhere("with a ticket about its jobs", func(t plugin.Ticket) bool {
-			return t.WaitsFor == "pods" && strings.HasPrefix(t.Tasks[0].Action, "end the node's jobs if they hang") &&
-				strings.Contains(t.NextSteps()[0].Commands[0], "kubectl drain")
+	for _, fault := range []fettlev1alpha1.HostCheck{lostPort, fleet.Failure("kernel-log", "KernelOops"), fleet.Failure("node-storage", "SystemFilesystemFailed")} {
+		fleetSetup{gpuNodes: 8}.runAs(t, fault.Reason+" beside a sound job", func(g *gpuFleet) {
+			g.startJobs(0, 1)
+			g.failUntilReboot(fault, 0)
+			g.failUntilReboot(pendingRemap, 1)
+			g.after(29*time.Minute, g.tickets().none())
+			g.after(2*time.Minute, g.tickets().are(0), g.askedToEndJobs().are(0), g.withSeries("fettle_ticket", fault.Reason).are(0), g.rebooted().none())
+			g.endJobs(0)
+			g.within(repairTime, g.rebooted().are(0), g.closed().are(1), g.tickets().none())
 		})
-		g.startJobs(0, 1)
-		g.failUntilReboot(lostPort, 0)
-		g.failUntilReboot(fleet.Failure("gpu-memory", "RowRemapPending", fleet.GPUAddress(0)), 1)
-		g.after(29*time.Minute, g.tickets().none())
-		g.after(2*time.Minute, g.tickets().are(0), asksForJobs.are(0), g.withSeries("fettle_ticket", lostPort.Reason).are(0), g.rebooted().none())
-		g.endJobs(0)
-		g.within(repairTime, g.rebooted().are(0), g.closed().are(1), g.tickets().none())
-	})
-	for _, size := range []int{4, 8} {
-		fleetSetup{gpuNodes: size}.runAs(t, fmt.Sprintf("another of %d nodes waits for a part", size), func(g *gpuFleet) {
-			g.quarantineFirst(lostGPU)
-			g.startJobs(1)
-			g.failUntilReboot(lostPort, 1)
-			g.after(31*time.Minute, g.tickets().are(0, 1), g.evicted().none())
-			g.endJobs(1)
-			g.within(repairTime, g.rebooted().include(1), g.tickets().are(0))
+		for _, size := range []int{4, 8} {
+			fleetSetup{gpuNodes: size}.runAs(t, fmt.Sprintf("%s while another of %d nodes waits for a part", fault.Reason, size), func(g *gpuFleet) {
+				g.quarantineFirst(lostGPU)
+				g.startJobs(1)
+				g.failUntilReboot(fault, 1)
+				g.after(31*time.Minute, g.tickets().are(0, 1), g.askedToEndJobs().are(1), g.evicted().none())
+				g.endJobs(1)
+				g.within(repairTime, g.rebooted().include(1), g.tickets().are(0))
+			})
+		}
+		fleetSetup{gpuNodes: 40}.runAs(t, fault.Reason+" on a whole rack", func(g *gpuFleet) {
+			rack := span(0, 4)
+			g.startJobs(rack...)
+			g.failUntilReboot(fault, rack...)
+			g.after(31*time.Minute, g.tickets().are(rack...), g.notificationsAre(1), g.evicted().none(), g.rebooted().none())
 		})
 	}
 }

@@ -102,6 +102,7 @@ func TestLastingFault(t *testing.T) {
 		"its repair waits for jobs":           {check: failedFan, repair: parts{repairsGPU, finishesJobs, waitsFor("NonInterruptPodsRunning")}},
 		"jobs may hang on a lost GPU":         {check: lostGPU, repair: parts{repairsGPU, waitsFor("NonInterruptPodsRunning")}, want: true},
 		"jobs may hang on a lost port":        {check: lostPort, repair: parts{repairsGPU, finishesJobs, waitsFor("NonInterruptPodsRunning")}, want: true},
+		"jobs may hang where no pod starts":   {check: noSandbox, repair: parts{repairsGPU, finishesJobs, waitsFor("NonInterruptPodsRunning")}, want: true},
 		"jobs may hang during a trial":        {check: lostPort, repair: parts{repairsGPU, finishesJobs, inIncident, waitsFor("SharedCause")}, want: true},
 		"a lost port waits for a slot":        {check: lostPort, repair: parts{repairsGPU, finishesJobs, waitsFor("MaxActive")}},
 		"its repair waits for approval":       {check: lostGPU, repair: parts{repairsGPU, waitsFor("Approval")}, want: true},
