@@ -110,7 +110,8 @@ func TestPluginNeedsNoStateFilesOnOtherSystems(t *testing.T) {
 	}
 }
 
-// A labels.Set of a cached Node, or an index with a user's key, would compile and miss the packed labels.
+// A labels.Set of a cached Node, or an index with a user's key, would compile and miss the packed labels. A key counts as a
+// constant if its name ends in Label or LabelKey.
 func TestControllerSelectsNodesThroughNodeLabels(t *testing.T) {
 	read := regexp.MustCompile(`\blabels\.Set\([^()]*\)|\w+\.Labels\[[^]]*]`)
 	ofPodOrByConstant := regexp.MustCompile(`\bpod\.Labels|\[(\w+\.)?\w+Label(Key)?]`)

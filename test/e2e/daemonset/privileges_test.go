@@ -108,7 +108,7 @@ var testedInHostwork = []string{"CAP_CHOWN", "CAP_DAC_OVERRIDE", "CAP_FOWNER", "
 // privileges runs a copy of the DaemonSet's pod without each privilege and checks the effect that docs/operations/privileges.md
 // describes.
 func privileges(t *testing.T, w *fixture) {
-	removed := map[string]bool{}
+	removed := map[string]bool{allPrivileges: true}
 	for _, byPrivilege := range expectations {
 		for p := range byPrivilege {
 			removed[p] = true
