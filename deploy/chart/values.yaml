@@ -150,8 +150,6 @@ fleetPolicy:
   spec:
     disruption:
       maxUnavailable: 10%
-      # Nodes that their own fault has closed neither need nor spend the budget.
-      soundNodesOnly: true
       # NVLink racks; see docs/guides/racks.md.
       # topologyKey: nvidia.com/gpu.clique
       # wholeRacks: true
@@ -180,8 +178,6 @@ repairPolicy:
     # Control plane nodes are left out unless the selector names their label.
     nodeSelector:
       matchLabels: {kubernetes.io/os: linux}
-    # A broken node is drained at once, even for a quarantine. The reboot of a node that only needs service obeys a freeze.
-    urgencyByClass: true
     # The first rule that matches a node applies. If its steps do not work, the node is quarantined.
     rules:
       - name: gpu-broken

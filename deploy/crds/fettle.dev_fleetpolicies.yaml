@@ -82,8 +82,9 @@ spec:
                     anyOf:
                     - type: integer
                     - type: string
-                    description: maxUnavailable is a number of nodes, or a percentage
-                      of all nodes, rounded down. The limit is at least one node.
+                    description: |-
+                      maxUnavailable is a number of nodes, or a percentage of all nodes, rounded down. A percentage also holds among the nodes that have
+                      or had GPUs, and among the others. The limit is at least one node.
                     maximum: 2147483647
                     minimum: -2147483648
                     x-kubernetes-int-or-string: true
@@ -91,11 +92,6 @@ spec:
                     - message: maxUnavailable must be a number, or a percentage from
                         0% to 100%
                       rule: 'type(self) == int ? self >= 0 : self.matches(''^(100|[0-9]{1,2})%$'')'
-                  soundNodesOnly:
-                    description: |-
-                      soundNodesOnly leaves out the nodes that their own fault has closed, and dead nodes with a ticket: they neither need nor spend
-                      the budget. A percentage then also holds among the nodes that have or had GPUs, and among the others.
-                    type: boolean
                   topologyKey:
                     description: topologyKey is a node label. If it is set, nodes
                       are disrupted in only one of its domains at a time.

@@ -76,9 +76,8 @@ spec:
                 description: silences has the faults that the active Silences select
                   on this node.
                 items:
-                  description: |-
-                    SilencedFault selects faults of a host, for a limited time. Codes and serial numbers have no fields of their own, because an earlier
-                    release would drop those, and then silence more.
+                  description: SilencedFault selects faults of a host, for a limited
+                    time.
                   properties:
                     check:
                       description: check limits the silence to one check, for a reason
@@ -259,7 +258,7 @@ spec:
               faults:
                 description: |-
                   faults lists the open faults, and then those that have ended within about a month. As JSON, it takes at most 8 KiB. The
-                  ended and the mildest ones are left out first. Agents before 0.5.0 omit it.
+                  ended and the mildest ones are left out first.
                 items:
                   description: HostFault is the record of one reason of one check
                     on one part. Its times are by the host's clock.
@@ -275,7 +274,7 @@ spec:
                       type: string
                     codes:
                       description: codes are the error codes of the latest occurrence,
-                        such as Xid119. Agents before 0.6.0 omit them.
+                        such as Xid119.
                       items:
                         maxLength: 63
                         type: string
@@ -366,9 +365,8 @@ spec:
                 type: array
                 x-kubernetes-list-type: atomic
               faultsSince:
-                description: |-
-                  faultsSince is the time since which faults has an entry for every fault that has stopped jobs. Agents before 0.5.0 omit it.
-                  They keep no record, and ignore silences.
+                description: faultsSince is the time since which faults has an entry
+                  for every fault that has stopped jobs.
                 format: date-time
                 maxItems: 0
                 minItems: 1
@@ -676,7 +674,7 @@ spec:
                         class:
                           description: |-
                             class is Broken, NeedsService, NotHardware or ForInformation. All but the last mean that the node should take no new job. It is
-                            absent while the status is unknown, and agents before 0.5.0 omit it.
+                            absent while the status is unknown.
                           maxLength: 32
                           type: string
                         codes:
@@ -691,12 +689,11 @@ spec:
                             x-kubernetes-list-type: atomic
                           description: codes has the error codes of each subject,
                             such as Xid119. The empty key has those without a subject.
-                            Agents before 0.6.0 omit it.
                           maxProperties: 17
                           type: object
                         condition:
                           description: condition is the type of the node condition
-                            that the check feeds. Older agents omit it.
+                            that the check feeds.
                           maxLength: 316
                           type: string
                         kernelLog:
@@ -876,7 +873,7 @@ spec:
               stoppedDRADriver:
                 description: |-
                   stoppedDRADriver is the driver that has offered the node's GPUs through dynamic resource allocation, and offers none now. It
-                  does not run, or CDI is off in the container runtime. Agents before 0.6.0 omit it.
+                  does not run, or CDI is off in the container runtime.
                 maxLength: 63
                 type: string
               workloads:

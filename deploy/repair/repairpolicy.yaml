@@ -181,4 +181,3 @@ spec:
     - for: 2m
       reasons:
       - SystemFilesystemFailed
-  urgencyByClass: true

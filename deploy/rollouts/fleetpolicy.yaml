@@ -9,6 +9,5 @@ metadata:
 spec:
   disruption:
     maxUnavailable: 10%
-    soundNodesOnly: true
   healthGate:
     timeout: 10m

@@ -35,10 +35,7 @@ func (c *cluster) createPolicies(ctx context.Context) error {
 		MatchExpressions: []metav1.LabelSelectorRequirement{{Key: batchv1.JobNameLabel, Operator: metav1.LabelSelectorOpExists}},
 	}
 	repair.Spec.Mode = fettlev1alpha1.RepairAutomatic
-	repair.Spec.Limits = &fettlev1alpha1.RepairLimits{
-		MaxPerHour: new(intstr.FromString("100%")),
-		Storm:      &fettlev1alpha1.StormLimit{Percent: new(int32(100))}, // faults within ten minutes would be an incident
-	}
+	repair.Spec.Limits = &fettlev1alpha1.RepairLimits{MaxPerHour: new(intstr.FromString("100%"))}
 	for i, rule := range repair.Spec.Rules {
 		for _, fault := range rule.When {
 			if fault.For != nil {

@@ -68,7 +68,7 @@ type HostFault struct {
 	// +kubebuilder:validation:MaxLength=64
 	// +optional
 	Serial string `json:"serial,omitempty"`
-	// codes are the error codes of the latest occurrence, such as Xid119. Agents before 0.6.0 omit them.
+	// codes are the error codes of the latest occurrence, such as Xid119.
 	// +optional
 	Codes FaultCodes `json:"codes,omitempty"`
 	// class is Broken, NeedsService, NotHardware or ForInformation. All but the last mean that the node should take no new job.

@@ -68,13 +68,12 @@ type HostStatus struct {
 	Hardware *HostHardware `json:"hardware,omitempty"`
 
 	// faults lists the open faults, and then those that have ended within about a month. As JSON, it takes at most 8 KiB. The
-	// ended and the mildest ones are left out first. Agents before 0.5.0 omit it.
+	// ended and the mildest ones are left out first.
 	// +listType=atomic
 	// +kubebuilder:validation:MaxItems=64
 	// +optional
 	Faults []HostFault `json:"faults,omitempty"`
-	// faultsSince is the time since which faults has an entry for every fault that has stopped jobs. Agents before 0.5.0 omit it.
-	// They keep no record, and ignore silences.
+	// faultsSince is the time since which faults has an entry for every fault that has stopped jobs.
 	// +optional
 	FaultsSince *metav1.Time `json:"faultsSince,omitempty"`
 	// workloads lists the latest workloads that were on a GPU when one of the faults started, oldest first. The controller writes it,
@@ -89,7 +88,7 @@ type HostStatus struct {
 	// +optional
 	DRADriver string `json:"draDriver,omitempty"`
 	// stoppedDRADriver is the driver that has offered the node's GPUs through dynamic resource allocation, and offers none now. It
-	// does not run, or CDI is off in the container runtime. Agents before 0.6.0 omit it.
+	// does not run, or CDI is off in the container runtime.
 	// +kubebuilder:validation:MaxLength=63
 	// +optional
 	StoppedDRADriver string `json:"stoppedDRADriver,omitempty"`
@@ -188,7 +187,7 @@ type HostCheck struct {
 	// reason is one of the documented reasons of the check.
 	Reason string `json:"reason"`
 	// class is Broken, NeedsService, NotHardware or ForInformation. All but the last mean that the node should take no new job. It is
-	// absent while the status is unknown, and agents before 0.5.0 omit it.
+	// absent while the status is unknown.
 	// +optional
 	Class FaultClass `json:"class,omitempty"`
 	// message describes the problem. It leaves out numbers that change with every run.
@@ -201,7 +200,7 @@ type HostCheck struct {
 	// +kubebuilder:validation:items:MaxLength=256
 	// +optional
 	Subjects []string `json:"subjects,omitempty"`
-	// codes has the error codes of each subject, such as Xid119. The empty key has those without a subject. Agents before 0.6.0 omit it.
+	// codes has the error codes of each subject, such as Xid119. The empty key has those without a subject.
 	// +kubebuilder:validation:MaxProperties=17
 	// +optional
 	Codes map[string]FaultCodes `json:"codes,omitempty"`
@@ -213,7 +212,7 @@ type HostCheck struct {
 	KernelLog []string `json:"kernelLog,omitempty"`
 	// since is when the check got this status and reason, by the host's clock.
 	Since metav1.Time `json:"since"`
-	// condition is the type of the node condition that the check feeds. Older agents omit it.
+	// condition is the type of the node condition that the check feeds.
 	// +kubebuilder:validation:MaxLength=316
 	// +optional
 	Condition string `json:"condition,omitempty"`

@@ -7,7 +7,7 @@ import (
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
 )
 
-// Formats of a plan. An agent rejects formats that it does not know, so a HostWork has the lowest one that it needs.
+// Formats of a plan. An agent rejects formats that it does not know.
 const (
 	// HostWorkFormat is the format of plans that come from NodeWrights.
 	HostWorkFormat int32 = 1
@@ -472,7 +472,7 @@ type FailingCheck struct {
 	// reason is the reason of the check.
 	// +kubebuilder:validation:MaxLength=1024
 	Reason string `json:"reason"`
-	// condition is the type of the node condition that the check feeds. Older agents omit it.
+	// condition is the type of the node condition that the check feeds.
 	// +kubebuilder:validation:MaxLength=316
 	// +optional
 	Condition string `json:"condition,omitempty"`

@@ -40,7 +40,7 @@ type Operation struct {
 type OperationSpec struct {
 	// action is what to do. Rerun runs a stage and all later stages again. Retry retries a failed stage. Reset restarts all work on
 	// the nodes. ResetBatches retries the failed nodes and restarts with the first batch, which resumes a halted rollout.
-	// Resume resumes a halted RepairPolicy.
+	// Resume resumes the halted rules of a RepairPolicy.
 	// +kubebuilder:validation:Enum=Rerun;Retry;Reset;ResetBatches;Resume
 	Action string `json:"action"`
 

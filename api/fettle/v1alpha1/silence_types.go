@@ -55,8 +55,7 @@ type SilenceSpec struct {
 	Comment string `json:"comment"`
 }
 
-// SilencedFault selects faults of a host, for a limited time. Codes and serial numbers have no fields of their own, because an earlier
-// release would drop those, and then silence more.
+// SilencedFault selects faults of a host, for a limited time.
 type SilencedFault struct {
 	// reason is the reason of the fault, such as FanFailed, or one of its codes, such as Xid119. A reason covers all of its codes.
 	// +kubebuilder:validation:MaxLength=63

@@ -138,7 +138,7 @@ spec:
     suspendAbovePercent: 30
     cooldown: 1m
     override: {verdict: Normal, until: "2024-01-01T00:00:00Z", reason: r}
-  disruption: {maxUnavailable: 10%, soundNodesOnly: true, topologyKey: a, wholeRacks: true}
+  disruption: {maxUnavailable: 10%, topologyKey: a, wholeRacks: true}
   healthGate:
     conditions: [a]
     soak: 1m
@@ -519,7 +519,6 @@ status:
   closeTime: "2024-01-01T00:00:00Z"
   handoverTime: "2024-01-01T00:00:00Z"
   harmed: true
-  overBudget: true
   admission:
     id: a
     drained: true
@@ -552,7 +551,6 @@ metadata: {name: full}
 spec:
   nodeSelector: {matchLabels: {a: b}, matchExpressions: [{key: a, operator: In, values: [b]}]}
   mode: Approve
-  urgencyByClass: true
   paused: true
   rules:
   - name: a
@@ -588,9 +586,6 @@ spec:
   limits:
     maxActive: 2%
     maxPerHour: 3
-    storm: {percent: 20, atLeast: 3, cooldown: 1m}
-    haltAfterFailures: 3
-    maxQuarantined: 5%
     perNode: {count: 3, within: 1h}
   drainConfig: {disableEviction: true, deleteEmptyDirData: true, force: true, ignoreDaemonSets: true, timeout: 1m, onTimeout: Wait, gracePeriod: 1m}
   podNonInterruptLabels: {matchLabels: {a: b}, matchExpressions: [{key: a, operator: In, values: [b]}]}
@@ -603,7 +598,7 @@ status:
   quarantined: 1
   wouldRepair: 1
   rules:
-  - {name: a, matching: 1, active: 1, waiting: 1, quarantined: 1, wouldRepair: 1, wouldRepairNodes: [a], halted: NodesHarmed, sharedCause: 5, storm: true, stormEnds: "2024-01-01T00:00:00Z"}
+  - {name: a, matching: 1, active: 1, waiting: 1, quarantined: 1, wouldRepair: 1, wouldRepairNodes: [a], halted: NodesHarmed, sharedCause: 5, storm: true}
   storms: [{check: a, reason: A, gpuPool: true, since: "2024-01-01T00:00:00Z", nodes: 4, limit: 3, ends: "2024-01-01T00:00:00Z"}]
   resumeTime: "2024-01-01T00:00:00Z"
   conditions:

@@ -36,7 +36,7 @@ var (
 	}
 	// policyStates are the reasons of a RepairPolicy's condition Ready.
 	policyStates = []string{
-		string(fettlev1alpha1.RepairDryRun), string(fettlev1alpha1.RepairApprove), string(fettlev1alpha1.RepairAutomatic), repair.Paused, repair.Halted, repair.Invalid,
+		string(fettlev1alpha1.RepairDryRun), string(fettlev1alpha1.RepairApprove), string(fettlev1alpha1.RepairAutomatic), repair.Paused, repair.Invalid,
 	}
 )
 
@@ -90,10 +90,10 @@ var repairTable = []*metric{
 			put(float64(nodes), policy, r.Name, state)
 		}
 	})},
-	{name: "fettle_repair_storm", kind: gauge, labels: []string{repairPolicyLabel, repairRuleLabel}, help: "1 while a fault of the rule is a storm, or limits.storm has paused the rule.", read: perRepairRule(func(policy string, r *fettlev1alpha1.RepairRuleStatus, put emit) {
+	{name: "fettle_repair_storm", kind: gauge, labels: []string{repairPolicyLabel, repairRuleLabel}, help: "1 while a fault of the rule is a storm.", read: perRepairRule(func(policy string, r *fettlev1alpha1.RepairRuleStatus, put emit) {
 		put(boolValue(r.Storm), policy, r.Name)
 	})},
-	{name: "fettle_repair_rule_halted", kind: gauge, labels: []string{repairPolicyLabel, repairRuleLabel}, help: "1 while the rule is halted because it has harmed nodes.", read: perRepairRule(func(policy string, r *fettlev1alpha1.RepairRuleStatus, put emit) {
+	{name: "fettle_repair_rule_halted", kind: gauge, labels: []string{repairPolicyLabel, repairRuleLabel}, help: "1 while the rule is halted.", read: perRepairRule(func(policy string, r *fettlev1alpha1.RepairRuleStatus, put emit) {
 		put(boolValue(r.Halted != ""), policy, r.Name)
 	})},
 	{name: "fettle_repair_shared_cause_nodes", kind: gauge, labels: []string{repairPolicyLabel, repairRuleLabel}, help: "Number of nodes in incidents of the rule for which no cure is known. Nodes in a storm do not count.", read: perRepairRule(func(policy string, r *fettlev1alpha1.RepairRuleStatus, put emit) {
@@ -103,7 +103,7 @@ var repairTable = []*metric{
 	{name: "fettle_maintenances", kind: gauge, labels: []string{"phase"}, help: "Number of Maintenances that have not finished or keep a node in quarantine, by phase: " + listed(openPhases) + ".", read: readMaintenancePhases},
 	{name: "fettle_maintenances_waiting", kind: gauge, labels: []string{"reason"}, help: "Number of Maintenances that wait, by the reason in status.waitingFor: " + waitReasons() + ", and the other reasons of drains and agents.", read: readMaintenanceWaits},
 	{name: "fettle_maintenance_phase_age_seconds", kind: gauge, labels: []string{"phase", "reason"}, help: "Longest time that a Maintenance has been in its phase (" + listed(openPhases) + "), by the reason for which it waits now. The reason is empty, or one of " + waitReasons() + ", and the other reasons of drains and agents. A repair with finishJobs has FinishingJobs in place of NonInterruptPodsRunning.", read: readMaintenanceAges},
-	{name: "fettle_urgent_repair_wait_seconds", kind: gauge, labels: []string{"reason"}, help: "Longest time that an urgent repair without finishJobs has waited for its next step, including the drain, by the reason in status.waitingFor, such as BudgetSpent or SharedCause.", read: readUrgentWaits},
+	{name: "fettle_urgent_repair_wait_seconds", kind: gauge, labels: []string{"reason"}, help: "Longest time that an urgent repair without finishJobs has waited for its next step, including the drain, by the reason in status.waitingFor, such as MaxActive or SharedCause.", read: readUrgentWaits},
 	maintenancesFinished,
 	maintenanceSteps,
 	maintenanceDuration,

@@ -50,7 +50,7 @@ func (q *requestQueue) resumeParked(urgent bool) {
 		if wait != (Wait{}) {
 			continue
 		}
-		q.start(c, q.impactOf(r))
+		q.take(c.index, q.impactOf(r))
 		q.racks.onNode[i].start()
 		for _, quota := range q.concurrencyQuotas(r) {
 			q.drainedQuotas[quota].Free--

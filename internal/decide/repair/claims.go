@@ -44,7 +44,7 @@ func (e *evaluation) dropClaims(node string, rule *fettlev1alpha1.RepairRule) {
 // ruleFor returns planner.Node.NeedsRepair. A node that has only the fault of a storm is probably sound, and a rollout may be the fix.
 func (r *Result) ruleFor(node string) string {
 	for _, c := range r.claims[node] {
-		if !IsDryRun(r.policy) && !r.isStormOrPaused(c.rule, c.fault) {
+		if !IsDryRun(r.policy) && c.fault.storm == nil {
 			return r.policy.Name + "/" + r.policy.Spec.Rules[c.rule].Name
 		}
 	}

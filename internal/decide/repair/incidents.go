@@ -106,7 +106,7 @@ func (e *evaluation) detectIncidents(fault harm.Fault) {
 	for i, o := range all {
 		began[i] = cmp.Or(e.knownIncident(o), o.fabricFault)
 	}
-	for _, b := range spread.Incidents(fault.Reason, all, e.limits.SharedCause, (*occurrence).onset) {
+	for _, b := range spread.Incidents(fault.Reason, all, (*occurrence).onset) {
 		first := all[b.First].Since
 		for _, known := range began[b.First:b.End] {
 			if !known.IsZero() && known.Before(first) {
@@ -122,7 +122,7 @@ func (e *evaluation) detectIncidents(fault harm.Fault) {
 		}
 	}
 	for _, since := range slices.SortedFunc(maps.Keys(members), time.Time.Compare) {
-		if hadFalseAlarms[since] && len(spread.Incidents(fault.Reason, members[since], e.limits.SharedCause, (*occurrence).onset)) == 0 {
+		if hadFalseAlarms[since] && len(spread.Incidents(fault.Reason, members[since], (*occurrence).onset)) == 0 {
 			e.unmark(members[since])
 			continue
 		}
@@ -142,7 +142,7 @@ func (e *evaluation) withoutFalseAlarms(fault harm.Fault, all []*occurrence) (_ 
 		return all, nil
 	}
 	silenced := sets.New[string]()
-	for _, n := range e.nodesWithSilenced(func(f harm.Fault) bool { return f == fault }) {
+	for _, n := range e.nodesWithSilenced(fault) {
 		silenced.Insert(n.Node.Name)
 	}
 	incidents = map[time.Time]bool{}
@@ -230,7 +230,7 @@ func (e *evaluation) reportIncidents() (descriptions []string) {
 			if m := o.repair; m != nil && m.Annotations[fettlev1alpha1.SharedCauseAnnotation] == "" {
 				e.Annotations = append(e.Annotations, Annotation{m, fettlev1alpha1.SharedCauseAnnotation, record.Encode(in.Onset)})
 			}
-			if in.lacksCure() && !e.isStormOrPaused(o.rule, o) {
+			if in.lacksCure() && o.storm == nil {
 				e.Status.Rules[o.rule].SharedCause++
 				nodes++
 			}

@@ -41,7 +41,7 @@ func Incidents[T any](faults []T, describe func(T) (node string, _ harm.Onset)) 
 		}
 	}
 	for _, fault := range slices.SortedFunc(maps.Keys(members), compareFaults) {
-		for _, b := range spread.Bursts(members[fault], spread.Few, onset) {
+		for _, b := range spread.Bursts(members[fault], onset) {
 			incidents = append(incidents, members[fault][b.First:b.End])
 		}
 	}

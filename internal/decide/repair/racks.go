@@ -24,7 +24,7 @@ func (e *evaluation) detectFabricFaults() {
 	}
 	for _, all := range byRack {
 		slices.SortFunc(all, func(a, b *occurrence) int { return a.Since.Compare(b.Since) })
-		for _, b := range spread.Bursts(all, e.limits.SharedCause, (*occurrence).onset) {
+		for _, b := range spread.Bursts(all, (*occurrence).onset) {
 			for _, o := range all[b.First:b.End] {
 				o.fabricFault = all[b.First].Since
 			}

@@ -20,21 +20,21 @@ func CanBeIncident(reason string) bool { return builtin.Reason(reason).Lasts != 
 // Burst is the range of indexes from First up to, but without, End.
 type Burst struct{ First, End int }
 
-// Bursts returns the ranges in which faults began on at least limit nodes within SameTime. Ranges that overlap are joined. The faults
+// Bursts returns the ranges in which faults began on at least Few nodes within SameTime. Ranges that overlap are joined. The faults
 // must be sorted by their beginning.
-func Bursts[T any](faults []T, limit int, describe func(T) (node string, began time.Time)) []Burst {
-	return burstsWithin(SameTime, faults, limit, describe)
+func Bursts[T any](faults []T, describe func(T) (node string, began time.Time)) []Burst {
+	return burstsWithin(SameTime, faults, Few, describe)
 }
 
 // Incidents is Bursts for the faults with one reason, including those that have been repaired. It adds the trail of a job that leaves
-// a fault on one node after the other: more than limit nodes within trailTime, with at least two returns. Those ranges come last,
+// a fault on one node after the other: more than Few nodes within trailTime, with at least two returns. Those ranges come last,
 // and may overlap the others.
-func Incidents[T any](reason string, faults []T, limit int, describe func(T) (node string, began time.Time)) []Burst {
-	found := Bursts(faults, limit, describe)
+func Incidents[T any](reason string, faults []T, describe func(T) (node string, began time.Time)) []Burst {
+	found := Bursts(faults, describe)
 	if builtin.Reason(reason).Lasts != reasons.UntilReboot {
 		return found
 	}
-	for _, b := range burstsWithin(trailTime, faults, limit+1, describe) {
+	for _, b := range burstsWithin(trailTime, faults, Few+1, describe) {
 		nodes := map[string]bool{}
 		for _, fault := range faults[b.First:b.End] {
 			node, _ := describe(fault)

@@ -21,7 +21,7 @@ func TestBursts(t *testing.T) {
 		"windows that overlap":        {[]fault{{"a", 0}, {"b", 5}, {"c", 10}, {"d", 14}}, []Burst{{0, 4}}},
 		"an earlier and a later node": {[]fault{{"a", 0}, {"b", 20}, {"c", 20}, {"d", 20}, {"e", 40}}, []Burst{{1, 4}}},
 	} {
-		got := Bursts(c.faults, Few, func(f fault) (string, time.Time) { return f.node, time.Unix(60*f.minute, 0) })
+		got := Bursts(c.faults, func(f fault) (string, time.Time) { return f.node, time.Unix(60*f.minute, 0) })
 		if !slices.Equal(got, c.want) {
 			t.Errorf("%s: got %v, want %v", name, got, c.want)
 		}
@@ -55,7 +55,7 @@ func TestTrailOfAJobIsAnIncident(t *testing.T) {
 		for i := range c.nodes {
 			faults = append(faults, i)
 		}
-		found := Incidents(c.reason, faults, Few, func(i int) (string, time.Time) { return c.nodes[i : i+1], time.Unix(int64(i)*900, 0) })
+		found := Incidents(c.reason, faults, func(i int) (string, time.Time) { return c.nodes[i : i+1], time.Unix(int64(i)*900, 0) })
 		if got := len(found) > 0; got != c.want {
 			t.Errorf("%s: got %t, want %t", name, got, c.want)
 		}

@@ -96,7 +96,7 @@ func onsetsOf(fault harm.Fault, health map[string]maintenance.Health) (all []ons
 
 // joinIncidents finds the incidents that no repair has marked, as in a dry run.
 func joinIncidents(tickets []*Ticket, onsets []onset) {
-	for _, b := range spread.Bursts(onsets, spread.Few, func(o onset) (string, time.Time) { return o.node, o.began }) {
+	for _, b := range spread.Bursts(onsets, func(o onset) (string, time.Time) { return o.node, o.began }) {
 		first, last := onsets[b.First].began, onsets[b.End-1].began
 		share(slices.DeleteFunc(slices.Clone(tickets), func(t *Ticket) bool { return t.fault.Since.Before(first) || t.fault.Since.After(last) }), first)
 	}

@@ -46,7 +46,7 @@ func (f Fleet) joinRacks(all []Ticket) {
 	}
 	for rack, members := range byRack {
 		slices.SortFunc(members, func(a, b member) int { return a.began.Compare(b.began) })
-		for _, b := range spread.Bursts(members, spread.Few, member.onset) {
+		for _, b := range spread.Bursts(members, member.onset) {
 			f.join(rack, members[b.First:b.End])
 		}
 	}

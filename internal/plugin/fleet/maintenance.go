@@ -460,9 +460,9 @@ func (o *Objects) failsAfterHold(m *Maintenance) bool {
 }
 
 // returnsBudget reports whether a Maintenance spends the budget, and gives its node back without a person.
-func (o *Objects) returnsBudget(m *fettlev1alpha1.Maintenance) bool {
+func returnsBudget(m *fettlev1alpha1.Maintenance) bool {
 	switch {
-	case maintenance.IsUrgentRepair(m) && o.budgetsSoundNodesOnly(), maintenance.IsWithProvider(m):
+	case maintenance.IsUrgentRepair(m), maintenance.IsWithProvider(m):
 		return false
 	case maintenance.WaitsClosed(m):
 		return maintenance.AwaitsProtectedPods(m)

@@ -197,7 +197,7 @@ func (o *Objects) anyInProgress() bool {
 		}
 	}
 	for i := range o.Maintenances {
-		if o.returnsBudget(&o.Maintenances[i]) {
+		if returnsBudget(&o.Maintenances[i]) {
 			return true
 		}
 	}

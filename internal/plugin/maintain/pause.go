@@ -30,9 +30,9 @@ The command sets spec.paused. To stop all policies, rollouts and requests, use "
 
 func newResume(s *session.Session) *cobra.Command {
 	return &cobra.Command{
-		Use: "resume POLICY", Short: "Continue a RepairPolicy that is paused or has halted",
-		Long: `Continue a RepairPolicy that is paused or has halted, or one of whose rules has halted. Earlier failures then no longer
-count. If the policy is also paused, run the command again to end the pause.
+		Use: "resume POLICY", Short: "Continue a RepairPolicy that is paused or has a halted rule",
+		Long: `Continue a RepairPolicy that is paused or has a halted rule. Earlier harm then no longer counts. If the policy is
+both, run the command again to end the pause.
 
 It also ends incidents: the repairs that still wait may start, and the quarantines may drain their nodes. Both can evict
 jobs. It releases no quarantined node, and a fault that is still on too many nodes stays a storm.`,

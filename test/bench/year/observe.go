@@ -68,7 +68,6 @@ func (m *machine) observeRepair(repair *fettlev1alpha1.Maintenance, exists bool)
 }
 
 func (r *replay) observePolicy(policy *fettlev1alpha1.RepairPolicy) {
-	r.observeHalt("the policy", messageIfTrue(policy.Status.Conditions, fettlev1alpha1.RepairPolicyHalted))
 	for _, rule := range policy.Status.Rules {
 		r.observeHalt("rule "+rule.Name, rule.Halted)
 	}

@@ -190,13 +190,6 @@ FettleDrainBlocked:
   - name: protected pods run, and another drain is slow
     series: {'fettle_rollout_drains_blocked{reason="NonInterruptPodsRunning"}': 1x100, 'fettle_rollout_drains_blocked{reason="PodDisruptionBudget"}': 1x20 stale}
 
-FettleRepairHalted:
-  - name: one of two policies halts
-    series: {'fettle_repair_policy_state{instance="a",repair_policy="p",state="Halted"}': 0x9 1x90, 'fettle_repair_policy_state{repair_policy="q",state="Halted"}': 0x100}
-    firesAt: 11
-    labels: {repair_policy: p}
-  - name: it is paused
-    series: {'fettle_repair_policy_state{repair_policy="p",state="Paused"}': 1x100, 'fettle_repair_policy_state{repair_policy="p",state="Halted"}': 0x100}
 FettleRepairPolicyInvalid:
   - name: it stays invalid
     series: {'fettle_repair_policy_state{repair_policy="p",state="Invalid"}': 1x100}
@@ -212,8 +205,8 @@ FettleRepairRuleHalted:
       'fettle_repair_policy_state{repair_policy="p",state="DryRun"}': 0x100
     firesAt: 11
     labels: {repair_policy: p}
-  - name: the whole policy is halted
-    series: {'fettle_repair_rule_halted{repair_policy="p",repair_rule="a"}': 1x100, 'fettle_repair_policy_state{repair_policy="p",state="Halted"}': 1x100}
+  - name: the policy is in dry run
+    series: {'fettle_repair_rule_halted{repair_policy="p",repair_rule="a"}': 1x100, 'fettle_repair_policy_state{repair_policy="p",state="DryRun"}': 1x100}
 FettleRequestsHalted:
   - name: requests halt
     series: {'fettle_halted_requests{}': 0x9 47x90}

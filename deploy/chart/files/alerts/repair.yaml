@@ -3,20 +3,10 @@ groups:
   - name: fettle-repair
     interval: 30s
     rules:
-      - alert: FettleRepairHalted
-        expr: max without (instance, pod, state) (fettle_repair_policy_state{state="Halted"}) == 1
-        for: 1m
-        labels: {severity: warning}
-        annotations:
-          summary: A RepairPolicy is halted
-          description: >-
-            RepairPolicy {{ $labels.repair_policy }} starts no repair until it is resumed, because too many have failed.
-            Run: kubectl fettle repairs list
-          runbook_url: https://github.com/fettle-dev/fettle/blob/main/docs/operations/runbooks.md#fettlerepairhalted
       - alert: FettleRepairRuleHalted
         expr: |-
           max without (instance, pod, repair_rule) (fettle_repair_rule_halted) == 1
-          unless on (repair_policy) fettle_repair_policy_state{state=~"DryRun|Halted"} == 1
+          unless on (repair_policy) fettle_repair_policy_state{state="DryRun"} == 1
         for: 1m
         labels: {severity: warning}
         annotations:
@@ -101,7 +91,7 @@ groups:
           max without (instance, pod) (
             fettle_maintenance_phase_age_seconds{
               phase!~"OnHold|Quarantined",
-              reason!~"Approval|RolloutFailed|CordonedByOthers|PolicyPaused|PolicyHalted|Halted|Storm|SharedCause|WindowClosed|MaintenanceOpen|MaxActive|MaxPerHour|NonInterruptPodsRunning|FinishingJobs|AwaitsProvider"
+              reason!~"Approval|RolloutFailed|CordonedByOthers|PolicyPaused|Halted|Storm|SharedCause|WindowClosed|MaintenanceOpen|MaxActive|MaxPerHour|NonInterruptPodsRunning|FinishingJobs|AwaitsProvider"
             } > 7200
             unless (
               fettle_maintenance_phase_age_seconds{reason=~"BudgetSpent|OtherDomain|ControlPlaneBusy"}

@@ -98,7 +98,7 @@ function subject(problem) {
 
 // A policy's state is its mode, or else why it does not run.
 const modes = { Automatic: 'repairs start without approval', Approve: 'each repair waits for approval', DryRun: 'no repair starts' };
-const policyMarks = { Paused: 'Held', Halted: 'Unhealthy', Invalid: 'Failed' };
+const policyMarks = { Paused: 'Held', Invalid: 'Failed' };
 
 function repairs({ repairs: view }) {
   if (!view) return null;
@@ -108,6 +108,7 @@ function repairs({ repairs: view }) {
       heading(h('span', {}, words(`Policy ${p.name}`)), !modes[p.state] && state(policyMarks[p.state] ?? 'Unknown', p.state)),
       message(modes[p.state] ? `Mode ${p.state}: ${modes[p.state]}` : `Mode ${p.mode}`),
       message(p.counts),
+      message(p.ruleHalt),
       p.wouldRepairNodes && h('p', { class: 'message' }, 'Would repair:', p.wouldRepairNodes.map((name) => [' ', nodeLink(name)])),
       actions(p.actions))),
     open.length > 0 && h('article', { 'data-key': 'open' }, h('ul', { class: 'rows' },

@@ -126,14 +126,6 @@ spec:
                 description: limits bound the damage that a wrong check or a wrong
                   step can do.
                 properties:
-                  haltAfterFailures:
-                    description: |-
-                      haltAfterFailures halts the policy after this many consecutive repairs have failed. Without it, a repair that cures nothing does
-                      not count, and an urgent rule halts when it has harmed three nodes in a row.
-                    format: int32
-                    maximum: 2147483647
-                    minimum: 1
-                    type: integer
                   maxActive:
                     anyOf:
                     - type: integer
@@ -162,19 +154,6 @@ spec:
                     - message: maxPerHour must be a number, or a percentage from 0%
                         to 100%
                       rule: 'type(self) == int ? self >= 0 : self.matches(''^(100|[0-9]{1,2})%$'')'
-                  maxQuarantined:
-                    anyOf:
-                    - type: integer
-                    - type: string
-                    description: maxQuarantined halts the policy when more nodes than
-                      this are quarantined. One is always allowed.
-                    maximum: 2147483647
-                    minimum: -2147483648
-                    x-kubernetes-int-or-string: true
-                    x-kubernetes-validations:
-                    - message: maxQuarantined must be a number, or a percentage from
-                        0% to 100%
-                      rule: 'type(self) == int ? self >= 0 : self.matches(''^(100|[0-9]{1,2})%$'')'
                   perNode:
                     description: perNode quarantines a node that needs repairs too
                       often.
@@ -196,36 +175,6 @@ spec:
                             such as 30s or 10m
                           rule: duration(self) >= duration('0s') && duration(self)
                             <= duration('720h')
-                    type: object
-                  storm:
-                    description: |-
-                      storm pauses a rule that matches too many nodes, because then the check is probably wrong. Without it, a storm is one fault
-                      on more than 20% of a pool, and its nodes without jobs are still repaired.
-                    properties:
-                      atLeast:
-                        description: atLeast is the smallest number of nodes that
-                          is a storm or an incident. The default is 3.
-                        format: int32
-                        maximum: 2147483647
-                        minimum: 1
-                        type: integer
-                      cooldown:
-                        description: cooldown is how long a storm lasts after it has
-                          fallen below its limit. The default is 10m.
-                        maxLength: 32
-                        type: string
-                        x-kubernetes-validations:
-                        - message: cooldown must not be negative; write a duration
-                            such as 30s or 10m
-                          rule: duration(self) >= duration('0s')
-                      percent:
-                        description: percent is exceeded in a storm. 100 turns off
-                          the limit and the detection of incidents. The default is
-                          20.
-                        format: int32
-                        maximum: 100
-                        minimum: 0
-                        type: integer
                     type: object
                 type: object
               mode:
@@ -349,8 +298,9 @@ spec:
                     type: boolean
                   drain:
                     description: |-
-                      drain evicts the other pods of a node once its protected pods have ended, within their PodDisruptionBudgets. Unless this
-                      policy sets podNonInterruptLabels, it also waits for all that may be jobs.
+                      drain evicts the pods of a node within their PodDisruptionBudgets. It always waits for those that this policy's
+                      podNonInterruptLabels selects. Without that field, a node that is Broken loses its jobs, unless its rule is Planned or has whenIdle
+                      or finishJobs. On any other node, it waits for the protected pods and for all that may be jobs.
                     type: boolean
                 type: object
               rules:
@@ -365,7 +315,8 @@ spec:
                         finishJobs is for faults with which running jobs can finish. The node is cordoned, and its drain waits for the protected pods
                         without a time limit. Unless this policy sets podNonInterruptLabels, it also waits for all pods that may be jobs: all but those
                         of Deployments and DaemonSets, and idle workers of Slinky. If the fault ends without a
-                        reboot, the node returns, even from quarantine. With whenIdle, it waits for the same pods without a cordon.
+                        reboot, the node returns, even from quarantine. With whenIdle, it waits for the same pods without a cordon. The steps wait for
+                        the end of a freeze.
                       type: boolean
                     name:
                       description: name identifies the rule in the status and in its
@@ -699,8 +650,8 @@ spec:
                     urgency:
                       default: Urgent
                       description: |-
-                        urgency is Urgent, or Planned to obey windows and freezes. A Planned rule is exempt from storm and perNode, and from
-                        maxPerHour unless it has the step replace.
+                        urgency is Urgent, or Planned to obey windows and freezes. A Planned rule is exempt from storms, incidents and perNode, and
+                        from maxPerHour unless it has the step replace.
                       enum:
                       - Planned
                       - Urgent
@@ -991,11 +942,6 @@ spec:
                 x-kubernetes-list-map-keys:
                 - name
                 x-kubernetes-list-type: map
-              urgencyByClass:
-                description: |-
-                  urgencyByClass lets the class of a fault decide what its repair waits for. With quarantine.drain, a node that is Broken loses
-                  its jobs in a quarantine too, unless its rule waits for them. The steps of a rule with finishJobs wait for the end of a freeze.
-                type: boolean
               verify:
                 description: verify sets what a node must pass after a step. The default
                   soak is 2m, and the default timeout is 15m.
@@ -1217,8 +1163,8 @@ spec:
                 type: integer
               conditions:
                 description: |-
-                  conditions has Ready, which is False if the policy is invalid or halted, and Stalled, Halted, RuleHalted, Storm, SharedCause and
-                  SpecWarning while they are True.
+                  conditions has Ready, which is False if the policy is invalid, and Stalled, RuleHalted, Storm, SharedCause and SpecWarning
+                  while they are True.
                 items:
                   description: Condition contains details for one aspect of the current
                     state of this API Resource.
@@ -1307,7 +1253,7 @@ spec:
                 type: integer
               resumeTime:
                 description: resumeTime is when the policy was last resumed. Earlier
-                  failures no longer count.
+                  harm no longer counts.
                 format: date-time
                 maxItems: 0
                 minItems: 1
@@ -1325,8 +1271,8 @@ spec:
                       minimum: -2147483648
                       type: integer
                     halted:
-                      description: halted is why the rule starts no repair although
-                        the policy runs. It is a reason of the condition RuleHalted.
+                      description: halted is why the rule starts no repair until the
+                        policy is resumed. It is a reason of the condition RuleHalted.
                       maxLength: 64
                       type: string
                     matching:
@@ -1354,17 +1300,8 @@ spec:
                       minimum: -2147483648
                       type: integer
                     storm:
-                      description: storm is true while a fault of the rule is a storm,
-                        or the rule is paused by limits.storm.
+                      description: storm is true while a fault of the rule is a storm.
                       type: boolean
-                    stormEnds:
-                      description: stormEnds is when the cooldown ends. It is absent
-                        while the rule matches too many nodes.
-                      format: date-time
-                      maxItems: 0
-                      minItems: 1
-                      pattern: ^([1-8][0-9]{3}-[0-9]{2}-[0-9]{2}T([01][0-9]|2[0-3]):[0-5][0-9]:[0-5][0-9](\.[0-9]{1,9})?(Z|[+-]([01][0-9]|2[0-3]):[0-5][0-9])|9[0-9]{3}-[0-9]{2}-[0-9]{2}T([01][0-9]|2[0-3]):[0-5][0-9]:[0-5][0-9](\.[0-9]{1,9})?Z)$
-                      type: string
                     waiting:
                       description: waiting is the number of repairs that have not
                         started.

@@ -125,8 +125,7 @@ spec:
                                           type: string
                                         condition:
                                           description: condition is the type of the
-                                            node condition that the check feeds. Older
-                                            agents omit it.
+                                            node condition that the check feeds.
                                           maxLength: 316
                                           type: string
                                         reason:
@@ -1034,7 +1033,7 @@ spec:
                             type: string
                           condition:
                             description: condition is the type of the node condition
-                              that the check feeds. Older agents omit it.
+                              that the check feeds.
                             maxLength: 316
                             type: string
                           reason:

@@ -908,8 +908,7 @@ spec:
                                     type: string
                                   condition:
                                     description: condition is the type of the node
-                                      condition that the check feeds. Older agents
-                                      omit it.
+                                      condition that the check feeds.
                                     maxLength: 316
                                     type: string
                                   reason:
@@ -1395,7 +1394,7 @@ spec:
                         class:
                           description: |-
                             class is Broken, NeedsService, NotHardware or ForInformation. All but the last mean that the node should take no new job. It is
-                            absent while the status is unknown, and agents before 0.5.0 omit it.
+                            absent while the status is unknown.
                           maxLength: 32
                           type: string
                         codes:
@@ -1410,12 +1409,11 @@ spec:
                             x-kubernetes-list-type: atomic
                           description: codes has the error codes of each subject,
                             such as Xid119. The empty key has those without a subject.
-                            Agents before 0.6.0 omit it.
                           maxProperties: 17
                           type: object
                         condition:
                           description: condition is the type of the node condition
-                            that the check feeds. Older agents omit it.
+                            that the check feeds.
                           maxLength: 316
                           type: string
                         kernelLog:
@@ -1583,7 +1581,7 @@ spec:
                         class:
                           description: |-
                             class is Broken, NeedsService, NotHardware or ForInformation. All but the last mean that the node should take no new job. It is
-                            absent while the status is unknown, and agents before 0.5.0 omit it.
+                            absent while the status is unknown.
                           maxLength: 32
                           type: string
                         codes:
@@ -1598,12 +1596,11 @@ spec:
                             x-kubernetes-list-type: atomic
                           description: codes has the error codes of each subject,
                             such as Xid119. The empty key has those without a subject.
-                            Agents before 0.6.0 omit it.
                           maxProperties: 17
                           type: object
                         condition:
                           description: condition is the type of the node condition
-                            that the check feeds. Older agents omit it.
+                            that the check feeds.
                           maxLength: 316
                           type: string
                         kernelLog:
@@ -1812,11 +1809,6 @@ spec:
                   describes. It is -1 until the first report.
                 format: int64
                 type: integer
-              overBudget:
-                description: |-
-                  overBudget is true if this repair started although disruption.maxUnavailable was reached, because no unavailable node would
-                  return by itself.
-                type: boolean
               phase:
                 description: |-
                   phase is Waiting, Draining, Working, OnHold or Verifying. A finished Maintenance is Succeeded, SelfHealed, Cancelled or
@@ -1933,7 +1925,7 @@ spec:
               releaseReason:
                 description: |-
                   releaseReason is why a quarantine ended: Released by a user, PartReplaced, NodeDeleted, Recovered because the fault ended,
-                  Silenced, or Superseded by another repair. Earlier releases did not set it.
+                  Silenced, or Superseded by another repair.
                 maxLength: 32
                 type: string
               releaseTime:

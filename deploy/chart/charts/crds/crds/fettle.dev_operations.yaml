@@ -69,7 +69,7 @@ spec:
                 description: |-
                   action is what to do. Rerun runs a stage and all later stages again. Retry retries a failed stage. Reset restarts all work on
                   the nodes. ResetBatches retries the failed nodes and restarts with the first batch, which resumes a halted rollout.
-                  Resume resumes a halted RepairPolicy.
+                  Resume resumes the halted rules of a RepairPolicy.
                 enum:
                 - Rerun
                 - Retry
