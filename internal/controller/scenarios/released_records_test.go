@@ -27,6 +27,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/decide/status"
 	"github.com/fettle-dev/fettle/internal/decide/taints"
 	"github.com/fettle-dev/fettle/internal/decide/view"
+	plugin "github.com/fettle-dev/fettle/internal/plugin/fleet"
 	"github.com/fettle-dev/fettle/test/await"
 	"github.com/fettle-dev/fettle/test/fleet"
 	"github.com/fettle-dev/fettle/test/must"
@@ -48,8 +49,8 @@ type releasedCluster struct {
 	requests []string
 	// jobs are the nodes with a protected pod.
 	jobs []string
-	// waitsForRack is a node whose work is complete. Its agent ignores its HostWork, because a new simulated host would repeat that work.
-	waitsForRack string
+	// workEnded are nodes whose work has ended. Their agents ignore their HostWorks, because a new simulated host would repeat that work.
+	workEnded []string
 	// hasRules is true if the cluster has NodeReadinessRules and Silences.
 	hasRules    bool
 	assertState func(*restorable)
@@ -80,8 +81,16 @@ func forEachRelease(t *testing.T, test func(*testing.T, releasedCluster)) {
 			"awaits-job": pendingRemap, "fatal-xid": fatalXid, "with-provider": failedRemap,
 			"incident-1": failedFan, "incident-2": failedFan, "incident-3": failedFan, "incident-4": failedFan,
 		},
-		jobs: []string{"awaits-job"}, waitsForRack: "rolled", hasRules: true,
+		jobs: []string{"awaits-job"}, workEnded: []string{"rolled"}, hasRules: true,
 		assertState: (*restorable).assertStateOf44fdc58c, assertUpgraded: (*restorable).assertRackOf44fdc58c,
+	}, {
+		commit: "c6275df4", age: 207 * time.Minute, gpus: 2, draining: "rolling", inRollout: "rolling", requests: []string{"finished"},
+		faults: map[string]fettlev1alpha1.HostCheck{
+			"awaits-job": pendingRemap, "failed-disk": fleet.Failure("node-storage", "DataDiskFailed", "0000:c1:00.0"),
+			"fatal-xid": withCodes(fatalXid, "Xid54"), "rebooting": lostGPU,
+		},
+		jobs: []string{"awaits-job"}, workEnded: []string{"harmed", "rolled"}, hasRules: true,
+		assertState: (*restorable).assertStateOfc6275df4, assertUpgraded: (*restorable).assertRolloutsOfc6275df4,
 	}} {
 		t.Run(r.commit, func(t *testing.T) { test(t, r) })
 	}
@@ -133,13 +142,39 @@ func TestReleasedOutagesOpenWhole(t *testing.T) {
 	for commit, nodes := range map[string][]string{
 		"704b3b14": {"finished", "lost-gpu", "rolling"},
 		"44fdc58c": {"awaits-job", "finished", "released", "rolled", "with-provider"},
+		"c6275df4": {"awaits-job", "finished", "harmed", "rebooting", "released", "rolled"},
 	} {
 		for _, name := range nodes {
 			node := releasedNode(t, commit, name)
-			stored.Equal(t, []byte(node.Annotations[capacity.LogAnnotation]), capacity.ReadLog(node, node.CreationTimestamp.Add(3*time.Hour)))
+			stored.Equal(t, []byte(node.Annotations[capacity.LogAnnotation]), capacity.ReadLog(node, node.CreationTimestamp.Add(4*time.Hour)))
 		}
 		watchdog := releasedObjects(t, commit, "leases")[0].GetAnnotations()
 		assertOpens[capacity.Coverage](t, watchdog[capacity.CoverageAnnotation])
+	}
+}
+
+func TestReleasedOutageKeepsItsRollout(t *testing.T) {
+	t.Parallel()
+	node := releasedNode(t, "c6275df4", "harmed")
+	entries := capacity.ReadLog(node, node.CreationTimestamp.Add(4*time.Hour)).Entries
+	if last := entries[len(entries)-1]; last.Why != capacity.RolloutFailed || last.Work != "driver 2.0.0" {
+		t.Errorf("got %+v, want the failure of the rollout", last)
+	}
+}
+
+func TestReleasedReleasesKeepTheirUser(t *testing.T) {
+	t.Parallel()
+	var maintenances fettlev1alpha1.MaintenanceList
+	readStored(t, "c6275df4/maintenances.yaml", &maintenances)
+	m := find(maintenances.Items, func(m fettlev1alpha1.Maintenance) bool { return m.Spec.NodeName == "released" })
+	if user := m.Annotations[plugin.ReleaseKey(&m.Spec)]; user != "technician" {
+		t.Errorf("the quarantine was released by %q", user)
+	}
+	var hosts fettlev1alpha1.HostList
+	readStored(t, "c6275df4/hosts.yaml", &hosts)
+	host := find(hosts.Items, func(h fettlev1alpha1.Host) bool { return h.Name == "finished" })
+	if changes := plugin.FaultReleaseNames(host, "another"); len(changes) > 0 {
+		t.Errorf("the name is not recognized as that of the released fault: %v", changes)
 	}
 }
 
@@ -298,6 +333,32 @@ func (p *restorable) assertRackOf44fdc58c() {
 	p.stays(await.All(p.shows("nodewright/tuning", "{.status.nodeStatus.rolled} {.status.nodeStatus.rolling}", "complete in_progress"), p.hasCordon("rolled")))
 }
 
+func (p *restorable) assertStateOfc6275df4() {
+	p.setFault("silenced", withCodes(fatalXid, "Xid54"))
+	p.setFault("silenced", failedRemap)
+	p.awaitState("the end of the repair", p.history("rebooting", rebootFailed), p.hasCordon("rebooting"))
+	p.stays(await.All(
+		p.history("finished", rebooted), p.inService("finished"), p.inService("released"),
+		p.history("fatal-xid", needsPart), p.hasCordon("fatal-xid"), p.Tainted("fatal-xid", hardwareTaint, true),
+		p.contains("maintenance/fatal-xid-074c5b0f", "{.status.trigger.codes}", "Xid54"),
+		p.history("failed-disk", needsPart), p.hasCordon("failed-disk"),
+		p.shows("maintenance/failed-disk-787b7f7d", "{..faultyParts[*].kind} {..faultyParts[*].serial}", "Disk S64HNE0T500001"),
+		p.history("awaits-job", waitsForJobs), p.hasCordon("awaits-job"), p.Tainted("awaits-job", serviceTaint, true),
+		p.history("silenced"), p.Tainted("silenced", hardwareTaint, false),
+		p.hasCordon("rolling"), p.hasCordon("harmed"),
+	))
+	p.setFault("silenced", withCodes(fatalXid, "Xid99"))
+	p.awaitState("the taint for another code", p.Tainted("silenced", hardwareTaint, true))
+}
+
+func (p *restorable) assertRolloutsOfc6275df4() {
+	p.stays(await.All(
+		p.shows("nodewright/tuning", "{.status.nodeStatus.rolled} {.status.nodeStatus.rolling}", "complete in_progress"), p.inService("rolled"),
+		p.shows("nodewright/driver", "{.status.nodeStatus.harmed}", "erroring"),
+		p.contains("node/harmed", `{.metadata.annotations.fettle\.dev/outages}`, `{"from":946696500,"cause":"rollout","reason":"WorkFailed","work":"driver 2.0.0"}`),
+	))
+}
+
 func (p *restorable) setFault(node string, fault fettlev1alpha1.HostCheck) {
 	for i := range p.Size() {
 		if p.Name(i) == node {
@@ -350,7 +411,8 @@ func (p *restorable) loadReleased(r releasedCluster, inPlace bool, bare ...strin
 	var uids []string // pairs of old and new
 	var nodes corev1.NodeList
 	readStored(p.t, r.commit+"/nodes.yaml", &nodes)
-	if i := slices.IndexFunc(nodes.Items, func(n corev1.Node) bool { return n.Name == r.waitsForRack }); i >= 0 {
+	for _, name := range r.workEnded {
+		i := slices.IndexFunc(nodes.Items, func(n corev1.Node) bool { return n.Name == name })
 		p.startReleasedNodes(r, []corev1.Node{nodes.Items[i]}, nil)
 		nodes.Items = slices.Delete(nodes.Items, i, i+1)
 	}
