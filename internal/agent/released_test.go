@@ -33,6 +33,7 @@ import (
 var upgradeTimes = map[string]time.Time{
 	"704b3b14": time.Date(2027, 1, 1, 14, 5, 0, 0, time.UTC),
 	"44fdc58c": time.Date(2027, 1, 3, 14, 50, 0, 0, time.UTC),
+	"c6275df4": time.Date(2027, 1, 5, 22, 10, 0, 0, time.UTC),
 }
 
 // upgradedEngine returns an engine with the default checks that has restored the state of a commit.
@@ -68,7 +69,12 @@ func reportsReleasedFaults(t *testing.T, commit string) {
 }
 
 func TestRecordOfAReleaseContinues(t *testing.T) {
-	const commit = "44fdc58c"
+	for _, commit := range []string{"44fdc58c", "c6275df4"} {
+		t.Run(commit, func(t *testing.T) { recordContinues(t, commit) })
+	}
+}
+
+func recordContinues(t *testing.T, commit string) {
 	var want []fettlev1alpha1.HostFault
 	for _, f := range openReleasedHealth(t, commit).Faults {
 		want = append(want, f.HostFault)
@@ -103,10 +109,47 @@ func TestSilenceOfAReleaseAppliesAfterAReboot(t *testing.T) {
 	}
 }
 
+func TestSilenceOfAReleaseKeepsItsCodeAndSerial(t *testing.T) {
+	const commit, address = "c6275df4", "0000:10:00.0"
+	for name, tc := range map[string]struct {
+		code, serial string
+		silenced     bool
+	}{
+		"the same fault": {"Xid54", "1654923000000", true},
+		"another code":   {"Xid99", "1654923000000", false},
+		"another GPU":    {"Xid54", "1654923000009", false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			engine := upgradedEngine(t, commit, "next")
+			engine.SetHardware(&fettlev1alpha1.HostHardware{
+				GPUs: []fettlev1alpha1.DeviceGroup{{Devices: []fettlev1alpha1.HostDevice{{Address: address, Serial: tc.serial}}}},
+			}, upgradeTimes[commit])
+			found := health.Result{Verdict: health.Fatal, Reason: xid.Fatal, Codes: health.NewCodes(map[string]fettlev1alpha1.FaultCodes{address: {tc.code}})}
+			engine.Observe("gpu-xid", found.About(address), upgradeTimes[commit])
+			counts := func(c health.CheckState) bool { return slices.Contains(c.Subjects.List(), address) }
+			if failing := engine.Report().Failing(); slices.ContainsFunc(failing, counts) == tc.silenced {
+				t.Errorf("got %+v, want silenced=%t", failing, tc.silenced)
+			}
+		})
+	}
+}
+
 func TestStateOfAReleaseBelongsToItsHost(t *testing.T) {
-	env := upgradedEnv(t, "44fdc58c")
-	if _, owner := isCopiedState(stored.AgentState(t, "44fdc58c"), hostIdentity{}); owner != readHostIdentity(env.Host) {
-		t.Errorf("got the owner %+v, want %+v", owner, readHostIdentity(env.Host))
+	for _, commit := range []string{"44fdc58c", "c6275df4"} {
+		env := upgradedEnv(t, commit)
+		if _, owner := isCopiedState(stored.AgentState(t, commit), hostIdentity{}); owner != readHostIdentity(env.Host) {
+			t.Errorf("%s: got the owner %+v, want %+v", commit, owner, readHostIdentity(env.Host))
+		}
+	}
+}
+
+func TestInventoryOfAReleaseKeepsItsDisksAndDrivers(t *testing.T) {
+	known := upgradedEnv(t, "c6275df4").Inventory
+	if disks := known.Disks(); len(disks) != 2 || disks[1].Serial != "S64HNE0T500001" || disks[1].Failure != inventory.Vanished {
+		t.Errorf("got %+v, want a second disk that has vanished", disks)
+	}
+	if !known.HasRun("gpu.nvidia.com", false) {
+		t.Error("the DRA driver is forgotten")
 	}
 }
 

@@ -14,7 +14,7 @@ const BootID = "7d0c1f0e-52a1-4c57-9a43-0b6f3a1d8e21"
 
 // ForEachGPUServer runs a subtest for each commit whose AgentState is that of a GPU server.
 func ForEachGPUServer(t *testing.T, test func(t *testing.T, commit string)) {
-	for _, commit := range []string{"704b3b14", "44fdc58c"} {
+	for _, commit := range []string{"704b3b14", "44fdc58c", "c6275df4"} {
 		t.Run(commit, func(t *testing.T) { test(t, commit) })
 	}
 }
@@ -27,6 +27,10 @@ func ForEachGPUServer(t *testing.T, test func(t *testing.T, commit string)) {
 // The host of 44fdc58c has the same parts and faults, and is in a rack. Its array md0 has failed. Of its two further RoCE ports, one
 // is in a bond and one in a pod. GPU 0000:10:00.0 has a silenced Xid 54. In the boot before, that GPU had ECC errors, and
 // 0000:12:00.0 and 0000:13:00.0 logged Xid 54. The first of these two faults was released. GPU N has the pod team/N.
+//
+// The host of c6275df4 has the parts and faults of 704b3b14. Its disk nvme1n1 under /var/lib/containerd has vanished, and so has
+// the card of eth0 in bond0. Xid 54 of GPU 0000:10:00.0 is silenced by its code and its serial number, and 0000:13:00.0 has logged
+// Xid 119. A DRA driver has run.
 func AgentState(t testing.TB, commit string) string {
 	t.Helper()
 	root, err := programs.RepoRoot()

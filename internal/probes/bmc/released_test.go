@@ -17,6 +17,7 @@ func TestFailuresOfAReleaseOutlastAPowerCycle(t *testing.T) {
 	for commit, names := range map[string]struct{ goodFan, failedFan, failedSupply string }{
 		"704b3b14": {"Fan1", "Fan2", "Status (04h 10.2)"},
 		"44fdc58c": {"FAN1", "FAN2", "PSU2 Status"},
+		"c6275df4": {"FAN1", "FAN2", "PSU2 Status"},
 	} {
 		t.Run(commit, func(t *testing.T) {
 			file := stored.AgentState(t, commit) + "/baselines.json"
