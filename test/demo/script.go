@@ -15,8 +15,8 @@ Real:       etcd, the API server, kubectl, and Fettle's controller and plugin.
 Simulated:  %d nodes in %d racks, with their agents, GPUs, jobs, packages and
             reboots. The command fettle-demo breaks and replaces their parts.
 Settings:   the shipped rules and policies, turned on, with Jobs protected.
-            Their waits take seconds, and the limits for frequent and shared
-            faults are off. A default install only reports.
+            Their waits take seconds, and the limit of repairs per hour is
+            off. A default install only reports.
 
 `, nodeCount, racks)
 

@@ -122,7 +122,7 @@ func (w *world) releaseNodes(d dice) {
 	}
 	for _, policy := range memapi.Stored[*fettlev1alpha1.RepairPolicy](w.API) {
 		isTrue := func(condition string) bool { return apimeta.IsStatusConditionTrue(policy.Status.Conditions, condition) }
-		if isTrue(fettlev1alpha1.RepairPolicyHalted) || isTrue(fettlev1alpha1.RepairPolicyRuleHalted) || isTrue(fettlev1alpha1.RepairPolicySharedCause) {
+		if isTrue(fettlev1alpha1.RepairPolicyRuleHalted) || isTrue(fettlev1alpha1.RepairPolicySharedCause) {
 			w.operate("action: Resume, repairPolicy: %s", policy.Name)
 		}
 	}

@@ -55,13 +55,13 @@ func (w *world) revealHarm(bad kernel, victims []*machine) {
 // defaultGateTimeout is how long the health gate waits for a node by default.
 const defaultGateTimeout = 10 * time.Minute
 
-// failRepairs gives machines a fault of the GPU, and waits until their repairs have ended.
+// failRepairs gives each machine a fault of the GPU once the repair of the last has ended, so that they are no incident.
 func (w *world) failRepairs(f fault, numbers ...int) {
-	finished := w.countFinished()
 	for _, n := range numbers {
+		finished := w.countFinished()
 		w.nthMachine(n).addFault(gpuFault, f)
+		w.awaitMaintenances(finished + 1)
 	}
-	w.awaitMaintenances(finished + len(numbers))
 	w.pass(noticeTime)
 }
 
@@ -93,12 +93,11 @@ func (w *world) shareFaultAfterTrial(dice) {
 	}
 }
 
-// breakTwoInWornFleet keeps the first repair busy with a fault that it cannot cure.
-func (w *world) breakTwoInWornFleet(dice) {
-	w.wearOutParts(0)
-	w.nthMachine(1).addFault(gpuFault, fault{cure: byPerson})
-	w.awaitReboot()
-	w.breakGPUs(2)
+// breakBesideHold spends the budget on a sound node, and then breaks another.
+func (w *world) breakBesideHold(dice) {
+	w.requestPlanned(w.nthMachine(0), "steps: [{hold: {}}]")
+	w.pass(2 * noticeTime)
+	w.breakGPUs(1)
 }
 
 func (w *world) breakBesideSetAside(d dice) {

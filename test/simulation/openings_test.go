@@ -138,14 +138,6 @@ func (w *world) breakWhilePaused(d dice) {
 	w.breakGPUs(0)
 }
 
-// raiseStorm pauses the policy until all faults are known. Otherwise the first repair may start before there is a storm.
-func (w *world) raiseStorm(dice) {
-	w.pauseRepairs(2 * noticeTime)
-	w.breakGPUs(0, 1, 2)
-	m := w.nthMachine(0)
-	w.later(m, 3*noticeTime, func() { m.removeFault(gpuFault) })
-}
-
 func (w *world) breakTwoInTurn(dice) {
 	w.breakGPUs(0)
 	w.awaitReboot()
@@ -158,14 +150,4 @@ func (w *world) breakAgain(dice) {
 	w.awaitMaintenances(1)
 	w.pass(noticeTime)
 	w.breakGPUs(0)
-}
-
-// breakAfterTwoFailures uses another rule for the failures, so that only a halt of the whole policy stops the third repair.
-func (w *world) breakAfterTwoFailures(dice) {
-	for n := range 2 {
-		w.nthMachine(n).addFault(runtimeFault, fault{cure: byPerson})
-	}
-	w.awaitMaintenances(2)
-	w.pass(noticeTime)
-	w.breakGPUs(2)
 }

@@ -55,9 +55,9 @@ spec:
   podNonInterruptLabels: %s
   quarantine: {drain: %t, autoRelease: %t}
   verify: {timeout: %s}
-  limits: {maxActive: %s, maxPerHour: %d, haltAfterFailures: %s, maxQuarantined: %s, perNode: %s, storm: %s}
+  limits: {maxActive: %s, maxPerHour: %d, perNode: %s}
   rules: [%s]`,
-		protected, s.technicians, s.technicians, s.verifyTimeout, s.maxActive, s.maxPerHour, s.haltAfterFailures, s.maxQuarantined, s.perNode, s.storm, repairRules(d, s)))
+		protected, s.technicians, s.technicians, s.verifyTimeout, s.maxActive, s.maxPerHour, s.perNode, repairRules(d, s)))
 }
 
 func repairRules(d dice, s setup) string {

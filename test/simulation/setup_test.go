@@ -10,8 +10,6 @@ const (
 	router      = "{apiVersion: apps/v1, kind: Deployment, namespace: default, name: router}"
 	earlyWindow = `{name: early, start: "00:00", duration: 8m}`
 	lateWindow  = `{name: late, start: "00:10", duration: 20m}`
-	// rareStorms leaves room for an incident in a small cluster. noStorms also turns incidents off.
-	earlyStorms, rareStorms, noStorms = "{percent: 20}", "{percent: 90}", "{percent: 100}"
 
 	jobSelector     = "{matchLabels: {app: " + promises.ProtectedApp + "}}"
 	oneRepairPerDay = "{count: 1, within: 24h}"
@@ -32,10 +30,9 @@ type setup struct {
 	disruption, windows, protected, soak, gateObjects string
 
 	// These are of the RepairPolicy.
-	maxPerHour                         int
-	haltAfterFailures, storm           string
-	maxActive, maxQuarantined, perNode string
-	verifyTimeout, gpuSteps            string
+	maxPerHour              int
+	maxActive, perNode      string
+	verifyTimeout, gpuSteps string
 	// leavesDeadNodes omits the rule for dead nodes.
 	leavesDeadNodes bool
 	// technicians adds the rules and the settings for hardware that needs service. Only the FleetPolicy then selects jobs.
@@ -48,40 +45,34 @@ func randomSetup(d dice) setup {
 		size = pick(d, 1, 1, 30)
 	}
 	return setup{
-		size:              size,
-		members:           min(pick(d, 0, 0, 1, 3), size),
-		disruption:        pick(d, "null", "{maxUnavailable: 10%}", "{maxUnavailable: 10%}", "{maxUnavailable: 2}", "{maxUnavailable: 50%, topologyKey: rack}"),
-		windows:           pick(d, "", "", "", earlyWindow, lateWindow),
-		protected:         protection(d),
-		soak:              pick(d, "0s", "1m"),
-		gateObjects:       pick(d, "", router),
-		maxPerHour:        pick(d, 1, 3, 3, 10),
-		haltAfterFailures: pick(d, "null", "null", "1", "3"),
-		storm:             pick(d, "null", "null", earlyStorms, rareStorms),
-		leavesDeadNodes:   d.oneIn(4),
-		maxActive:         pick(d, "2%", "2"),
-		maxQuarantined:    pick(d, "null", "null", "1", "3"),
-		perNode:           pick(d, "null", "null", oneRepairPerDay),
-		verifyTimeout:     pick(d, "null", "5m"),
-		gpuSteps:          steps(d),
+		size:            size,
+		members:         min(pick(d, 0, 0, 1, 3), size),
+		disruption:      pick(d, "null", "{maxUnavailable: 10%}", "{maxUnavailable: 10%}", "{maxUnavailable: 2}", "{maxUnavailable: 50%, topologyKey: rack}"),
+		windows:         pick(d, "", "", "", earlyWindow, lateWindow),
+		protected:       protection(d),
+		soak:            pick(d, "0s", "1m"),
+		gateObjects:     pick(d, "", router),
+		maxPerHour:      pick(d, 1, 3, 3, 10),
+		leavesDeadNodes: d.oneIn(4),
+		maxActive:       pick(d, "2%", "2"),
+		perNode:         pick(d, "null", "null", oneRepairPerDay),
+		verifyTimeout:   pick(d, "null", "5m"),
+		gpuSteps:        steps(d),
 	}
 }
 
 // permissiveSetup returns a small cluster whose guards and limits stop no work.
 func permissiveSetup(d dice) setup {
 	return setup{
-		size:              4 + d.IntN(2),
-		disruption:        "{maxUnavailable: 100%}",
-		protected:         protection(d),
-		soak:              "2m",
-		gateObjects:       pick(d, "", router),
-		maxPerHour:        10,
-		haltAfterFailures: "10",
-		storm:             "null",
-		maxActive:         "3",
-		maxQuarantined:    "10",
-		perNode:           "{count: 10, within: 24h}",
-		verifyTimeout:     "5m",
-		gpuSteps:          pick(d, rebootStep, packageStep+","+rebootStep),
+		size:          4 + d.IntN(2),
+		disruption:    "{maxUnavailable: 100%}",
+		protected:     protection(d),
+		soak:          "2m",
+		gateObjects:   pick(d, "", router),
+		maxPerHour:    10,
+		maxActive:     "3",
+		perNode:       "{count: 10, within: 24h}",
+		verifyTimeout: "5m",
+		gpuSteps:      pick(d, rebootStep, packageStep+","+rebootStep),
 	}
 }

@@ -47,10 +47,10 @@ var themes = []theme{
 	{protection: promises.Unbudgeted, opening: (*world).rebootTwoInTurn, shape: func(s *setup) { s.disruption = "null" }},
 	{protection: promises.MaxActive, opening: (*world).breakTwoInTurn, shape: func(s *setup) { s.maxActive = "1" }},
 	{protection: promises.MaxPerHour, also: promises.ClosedWait, opening: (*world).breakTwoInTurn, shape: func(s *setup) { s.maxPerHour = 1 }},
-	{protection: promises.Storm, also: promises.StormCooldown, opening: (*world).raiseStorm, shape: func(s *setup) { s.storm = earlyStorms }},
+	{protection: promises.LastingTicket, opening: (*world).failInDryRun, shape: shipped(4, 0)},
 	{protection: promises.PerNode, opening: (*world).breakAgain, shape: func(s *setup) { s.perNode = oneRepairPerDay }},
-	{protection: promises.HaltAfterFailures, opening: (*world).breakAfterTwoFailures, shape: func(s *setup) { s.haltAfterFailures = "2" }},
-	{protection: promises.MaxQuarantined, opening: (*world).breakAfterTwoFailures, shape: func(s *setup) { s.maxQuarantined = "1" }},
+	{protection: promises.LeftToRepair, opening: (*world).rollOutBesideFault, shape: shipped(4, 0)},
+	{protection: promises.UnnamedJobs, opening: (*world).needServiceUnderJobs, shape: withProtectedJobs},
 	{protection: promises.FailureThreshold, opening: (*world).rollOutHarmCarefully},
 	{protection: promises.FreshChecks, opening: (*world).rollOutReboots, shape: func(s *setup) { s.checkTime = 4 * time.Minute }},
 	{protection: promises.FreshChecksOfSteps, opening: (*world).rebootOne, shape: func(s *setup) { s.checkTime = 4 * time.Minute }},
@@ -63,18 +63,13 @@ var themes = []theme{
 	{protection: promises.RuleLateHarm, opening: harmThree((*world).offerUpdate, unstableKernel)},
 	{protection: promises.UrgentRuleHarm, also: promises.OtherRules, opening: (*world).harmThreeInRepair, shape: func(s *setup) {
 		s.size = 5
-		s.haltAfterFailures = "null"
-		s.storm = noStorms
 		s.gpuSteps = rebootStep
 	}},
 	{protection: promises.SharedCause, also: promises.SharedReturn, opening: (*world).shareFaultAfterTrial, shape: func(s *setup) {
 		s.size = 6
 		s.gpuSteps = rebootStep
 	}},
-	{protection: promises.WornFleet, opening: (*world).breakTwoInWornFleet, shape: func(s *setup) {
-		s.disruption = "{maxUnavailable: 1}"
-		s.verifyTimeout = "7m"
-	}},
+	{protection: promises.RepairBeyondBudget, opening: (*world).breakBesideHold, shape: func(s *setup) { s.disruption = "{maxUnavailable: 1}" }},
 	{protection: promises.SetAside, opening: (*world).breakBesideSetAside, shape: func(s *setup) { s.leavesDeadNodes = true }},
 	{protection: promises.FaultDuringWork, opening: (*world).breakDuringRollout},
 	{protection: promises.ObservedTime, also: promises.LateReturn, opening: (*world).bootSlowlyThroughOutage},
@@ -110,9 +105,6 @@ var themes = []theme{
 	{protection: promises.SilencedFault, also: promises.SilencedReturn, opening: (*world).silenceFalseAlarms, shape: shipped(8, 0)},
 	{protection: promises.CrashedPod, also: promises.CrashInStorm, opening: (*world).crashAloneThenInStorm, shape: shipped(4, 0)},
 	{protection: promises.LastingTicket, opening: (*world).failBeyondRepairs, shape: shipped(8, 0)},
-	{protection: promises.LastingTicket, opening: (*world).failInDryRun, shape: shipped(4, 0)},
-	{protection: promises.LeftToRepair, opening: (*world).rollOutBesideFault, shape: shipped(4, 0)},
-	{protection: promises.UnnamedJobs, opening: (*world).needServiceUnderJobs, shape: withProtectedJobs},
 }
 
 func (th theme) protections() []promises.Protection {

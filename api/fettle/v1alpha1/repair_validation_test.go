@@ -134,11 +134,9 @@ func testRepairPolicySchema(t *testing.T, c client.Client) {
 		{when("{condition: A}"), "a condition needs a status"},
 		{when("{check: c, status: 'False'}"), "can only be Unknown"},
 		{when("{check: c, for: -1s}"), "for must not be negative"},
-		{"limits: {maxActive: 2%, maxPerHour: 10, maxQuarantined: 100%}", ""},
+		{"limits: {maxActive: 2%, maxPerHour: 10}", ""},
 		{"limits: {maxActive: 101%}", "maxActive must be a number, or a percentage"},
 		{"limits: {maxPerHour: '3'}", "maxPerHour must be a number, or a percentage"},
-		{"limits: {maxQuarantined: -1}", "maxQuarantined must be a number, or a percentage"},
-		{"limits: {haltAfterFailures: 0}", "haltAfterFailures"},
 		{"limits: {perNode: {within: 721h}}", "within must be from 0s to 720h"},
 		{"verify: {probation: 721h}", "probation must be from 0s to 720h"},
 	})

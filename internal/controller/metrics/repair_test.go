@@ -32,7 +32,7 @@ func maintenanceIn(phase fettlev1alpha1.MaintenancePhase, wait string, attempts 
 
 func someRepairs() Repairs {
 	policy := &fettlev1alpha1.RepairPolicy{ObjectMeta: metav1.ObjectMeta{Name: "gpus"}, Status: fettlev1alpha1.RepairPolicyStatus{
-		Conditions: []metav1.Condition{{Type: "Ready", Reason: "Halted"}},
+		Conditions: []metav1.Condition{{Type: "Ready", Reason: "Paused"}},
 		Rules: []fettlev1alpha1.RepairRuleStatus{
 			{Name: "xid", Storm: true, RepairCounts: fettlev1alpha1.RepairCounts{Matching: 5, Waiting: 4, Active: 3, Quarantined: 2, WouldRepair: 1}}, {Name: "runtime"},
 		},
@@ -96,7 +96,7 @@ func TestRepairValues(t *testing.T) {
 	r.ObserveMaintenance(maintenanceIn("Waiting", ""), maintenanceIn("Cancelled", ""))
 	samples := r.scrape(t)
 	for _, want := range []string{
-		`fettle_repair_policy_state{repair_policy="gpus",state="Halted"} 1`,
+		`fettle_repair_policy_state{repair_policy="gpus",state="Paused"} 1`,
 		`fettle_repair_policy_state{repair_policy="gpus",state="Automatic"} 0`,
 		`fettle_repair_nodes{repair_policy="gpus",repair_rule="xid",state="matching"} 5`,
 		`fettle_repair_nodes{repair_policy="gpus",repair_rule="xid",state="waiting"} 4`,

@@ -67,7 +67,7 @@ func TestOnRealAPIServer(t *testing.T) {
 		{"protected pods are reported before admission", reportsProtectedPods},
 		{"a hold lasts until it is released or deleted", onPool(holds)},
 		{"a Maintenance evicts what kubectl drain evicts", onPool(evictsLikeKubectl)},
-		{"a policy halts and resumes", onPool(haltsAndResumes)},
+		{"a stored halt lasts until a resume", onPool(haltsAndResumes)},
 		{"other controllers are told and obeyed", onPool(coexists)},
 		{"a dead kubelet gets the external step", onPool(powerCycles)},
 		{"replace needs its permission", onPool(replacesOnlyWithPermission)},

@@ -35,28 +35,6 @@ func TestFleetKeepsAnExplicitMaxPerHourInAnIncident(t *testing.T) {
 	})
 }
 
-func TestFleetKeepsAnExplicitStormLimit(t *testing.T) {
-	t.Parallel()
-	fleetSetup{gpuNodes: 16}.run(t, func(g *gpuFleet) {
-		g.patch("repairpolicy/default", "{limits: {storm: {percent: 10, atLeast: 2}}}")
-		g.failUntilReboot(rebootXid, 0)
-		g.failUntilReboot(lostGPU, 1) // this limit counts all faults of a rule
-		g.after(time.Hour, g.rebooted().none(), g.cordons().none())
-		g.endFault(lostGPU, 1)
-		g.within(30*time.Minute, g.rebooted().are(0))
-	})
-}
-
-func TestFleetKeepsAnExplicitMaxQuarantined(t *testing.T) {
-	t.Parallel()
-	fleetSetup{gpuNodes: 16}.run(t, func(g *gpuFleet) {
-		g.patch("repairpolicy/default", "{limits: {maxQuarantined: 1}}")
-		g.quarantineFirst(fatalXid, failedRemap)
-		g.failUntilReboot(lostGPU, 2)
-		g.after(2*time.Hour, g.rebooted().none(), g.tainted().include(2))
-	})
-}
-
 func TestFleetKeepsTheMaxTaintedOfAStoredRule(t *testing.T) {
 	t.Parallel()
 	fleetSetup{gpuNodes: 8}.run(t, func(g *gpuFleet) {

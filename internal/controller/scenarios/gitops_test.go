@@ -200,7 +200,7 @@ func TestGitOpsResultOfRepairPolicy(t *testing.T) {
 	t.Parallel()
 	simulateRestore(t, func(p *restorable) {
 		name := "repairpolicy/" + p.name
-		p.unobserved(name, func() { p.policy("limits: {haltAfterFailures: 1}", rebootsGPUs) })
+		p.unobserved(name, func() { p.policy(rebootsGPUs) })
 		p.settlesAs(name, gitops.Current, p.reads("fleetpolicy/default", gitops.Current)) // without any node
 		p.start(fleet.Options{Nodes: 1, Work: &fleet.Work{}})
 		p.unobserved(name, func() { p.patch(name, "{paused: true}") })
@@ -210,8 +210,6 @@ func TestGitOpsResultOfRepairPolicy(t *testing.T) {
 		p.settlesAs(name, gitops.Failed)
 		p.patch(name, "{nodeSelector: {matchExpressions: null}}")
 		p.settlesAs(name, gitops.Current)
-		p.breakCheck(0, gpuCheck)
-		p.settlesAs(name, gitops.Failed, p.shows(name, readyReason, "Halted"))
 	})
 }
 

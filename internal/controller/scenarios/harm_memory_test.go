@@ -1,11 +1,9 @@
 package scenarios
 
 import (
-	"strconv"
 	"testing"
 	"time"
 
-	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
 	"github.com/fettle-dev/fettle/test/fleet"
 	"github.com/fettle-dev/fettle/test/must"
@@ -88,21 +86,6 @@ func (p *pool) reportFatalXidDuringDrain(start func(node string)) {
 	p.reportGPU(0, "XidFatal")
 	time.Sleep(5 * time.Second)
 	unblock()
-}
-
-func TestErasedFaultCountsDuringAHalt(t *testing.T) {
-	t.Parallel()
-	erasingFleet(12).run(t, func(g *gpuFleet) {
-		g.liftBudget()
-		g.patch("repairpolicy/default", "{limits: {maxQuarantined: 1}}")
-		for i := 1; i <= 2; i++ {
-			g.reportGPU(i, "XidFatal")
-			g.awaitState("the quarantine", g.hasQuarantined(strconv.Itoa(i)))
-		}
-		g.awaitState("the halt", g.policyIs(fettlev1alpha1.RepairPolicyHalted, true))
-		g.eraseFatalXid()
-		g.stays(g.hasQuarantined("3"))
-	})
 }
 
 func TestPausedPolicyRemembersAnErasedFault(t *testing.T) {

@@ -100,24 +100,19 @@ func TestHarmIsNotForgotten(t *testing.T) {
 	}
 }
 
-func TestBlockedDrainDelaysAnUrgentRepairOnlyForAWhile(t *testing.T) {
+func TestBlockedDrainDelaysTheUrgentRepairOfItsNodeOnlyForAWhile(t *testing.T) {
 	t.Parallel()
-	for faulty, name := range []string{"on its node", "on another node"} {
-		t.Run(name, func(t *testing.T) {
-			forEachRebootingWork(t, func(p *pool, work rebootingWork) {
-				p.budgetAllNodes()
-				p.startSlow(2)
-				p.runOnFirstNode("job", hangsAfter(time.Second))
-				work.start(p, p.Name(0))
-				p.f.settle()
-				p.policy(rebootsGPUs)
-				p.breakCheck(faulty, gpuCheck)
-				time.Sleep(planner.StuckTime - time.Minute)
-				must.NoError(p.t, p.hasBooted(faulty, 0)(p.t.Context()))
-				p.awaitState("the repair", p.hasBooted(faulty, 1))
-			})
-		})
-	}
+	forEachRebootingWork(t, func(p *pool, work rebootingWork) {
+		p.startSlow(2)
+		p.runOnFirstNode("job", hangsAfter(time.Second))
+		work.start(p, p.Name(0))
+		p.f.settle()
+		p.policy(rebootsGPUs)
+		p.breakCheck(0, gpuCheck)
+		time.Sleep(planner.StuckTime - time.Minute)
+		must.NoError(p.t, p.hasBooted(0, 0)(p.t.Context()))
+		p.awaitState("the repair", p.hasBooted(0, 1))
+	})
 }
 
 func TestGuardThatClosesDuringAStageDelaysTheInterrupt(t *testing.T) {

@@ -39,13 +39,11 @@ func (p *pool) park(work rebootingWork) (finishJob func()) {
 func TestUrgentWorkTakesTheBudgetOfAParkedNode(t *testing.T) {
 	t.Parallel()
 	forEachRebootingWork(t, func(p *pool, work rebootingWork) {
-		p.budgetAllNodes()
 		finishJob := p.park(work)
 		p.request(p.Name(2), reboot)
 		unblock := p.blockDrain(p.Name(1))
-		p.policy(rebootsGPUs)
-		p.breakCheck(1, gpuCheck)
-		p.awaitState("only the repair to start", p.evicting(p.Name(1)), p.history(p.Name(2), "Waiting/BudgetSpent"))
+		p.request(p.Name(1), reboot+", urgency: Urgent")
+		p.awaitState("only the urgent request to start", p.evicting(p.Name(1)), p.history(p.Name(2), "Waiting/BudgetSpent"))
 
 		finishJob()
 		p.stays(await.All(p.hasCordon(p.Name(0)), p.hasBooted(0, 0)))

@@ -245,7 +245,7 @@ func assertOpens[T any](t *testing.T, text string) {
 	t.Helper()
 	var opened T
 	must.NoError(t, yaml.Unmarshal([]byte(text), &opened))
-	stored.Equal(t, []byte(text), opened)
+	stored.Equal(t, withoutRemovedFields(t, []byte(text)), opened)
 }
 
 func TestReleasedClusterKeepsItsState(t *testing.T) {
@@ -284,13 +284,13 @@ func clusterKeepsItsState(t *testing.T, r releasedCluster) {
 }
 
 func (p *restorable) assertStateOf85d8112f() {
-	const failed, halted = "Quarantined/StepsFailed reboot=Failed", `{.status.conditions[?(@.type=="Halted")].status}`
+	const failed, halted = "Quarantined/StepsFailed reboot=Failed", `{.status.conditions[?(@.type=="RuleHalted")].status}`
 	p.stays(await.All(
 		p.history("finished", rebooted), p.inService("finished"),
 		p.history("self-healed", "SelfHealed/*"), p.history("untouched", "Cancelled/*"),
 		p.history("hold", "OnHold/*"), p.history("draining", "Draining/*"), p.history("working", rebooted),
 		p.history("halted", failed), p.history("resumed", failed),
-		p.history("over-budget", "Verifying/*"), p.shows("maintenance/over-budget-a9c0da85", "{.status.overBudget}", "true"),
+		p.history("over-budget", "Verifying/*"),
 		p.hasCordon("hold"), p.hasCordon("halted"), p.hasCordon("harmed"),
 		p.shows("repairpolicy/halted", halted, "True"), p.shows("repairpolicy/resumed", halted, ""),
 		p.shows("operation/resume", "{.status.phase}", "Done"),
@@ -407,8 +407,6 @@ func (p *restorable) startReleasedNodes(r releasedCluster, nodes []corev1.Node, 
 // loadReleased creates the stored cluster. With inPlace the objects keep their status, and their references follow the new UIDs.
 // The objects named in bare lose their annotations.
 func (p *restorable) loadReleased(r releasedCluster, inPlace bool, bare ...string) {
-	ctx := p.t.Context()
-	var uids []string // pairs of old and new
 	var nodes corev1.NodeList
 	readStored(p.t, r.commit+"/nodes.yaml", &nodes)
 	for _, name := range r.workEnded {
@@ -430,6 +428,19 @@ func (p *restorable) loadReleased(r releasedCluster, inPlace bool, bare ...strin
 	if inPlace {
 		objects = append(objects, releasedObjects(p.t, r.commit, "hosts", "hostworks")...)
 	}
+	p.createStored(objects, inPlace)
+	for _, name := range bare {
+		m := &fettlev1alpha1.Maintenance{}
+		must.NoError(p.t, p.Client.Get(p.t.Context(), client.ObjectKey{Name: name}, m))
+		m.Annotations = nil
+		must.NoError(p.t, p.Client.Update(p.t.Context(), m))
+	}
+}
+
+// createStored creates objects, and updates the Nodes among them. inPlace is as for loadReleased.
+func (p *restorable) createStored(objects []unstructured.Unstructured, inPlace bool) {
+	ctx := p.t.Context()
+	var uids []string // pairs of old and new
 	for i := range objects {
 		o := &objects[i]
 		live := o.DeepCopy()
@@ -452,11 +463,5 @@ func (p *restorable) loadReleased(r releasedCluster, inPlace bool, bare ...strin
 		if inPlace && o.Object["status"] != nil && o.GetKind() != "Node" {
 			must.NoError(p.t, p.Client.Status().Patch(ctx, &o, patch))
 		}
-	}
-	for _, name := range bare {
-		m := &fettlev1alpha1.Maintenance{}
-		must.NoError(p.t, p.Client.Get(ctx, client.ObjectKey{Name: name}, m))
-		m.Annotations = nil
-		must.NoError(p.t, p.Client.Update(ctx, m))
 	}
 }

@@ -24,7 +24,6 @@ const (
 )
 
 func sharesTheBudget(p *pool) {
-	p.budgetAllNodes()
 	p.start(fleet.Options{Nodes: 2, Work: &fleet.Work{Cures: curedByAnyStep}}) // the shipped budget of 10% allows one node
 	first, second := p.Name(0), p.Name(1)
 	unblock := p.blockDrain(first)
@@ -34,7 +33,7 @@ func sharesTheBudget(p *pool) {
 	p.request(first, reboot)
 	p.policy(rebootsGPUs)
 	p.breakCheck(1, gpuCheck)
-	p.awaitState("both to wait", p.history(first, "Waiting/RolloutInProgress"), p.history(second, "Waiting/BudgetSpent"))
+	p.awaitState("only the repair", p.history(first, "Waiting/RolloutInProgress"), p.history(second, rebooted))
 
 	unblock()
 	p.awaitState("all work to end", p.rolloutIs(nodewrightv1alpha1.StatusComplete), p.history(first, "Succeeded/AlreadyRebooted"), p.history(second, rebooted),

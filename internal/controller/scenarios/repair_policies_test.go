@@ -6,7 +6,6 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
-	"github.com/fettle-dev/fettle/internal/packages/stages"
 	"github.com/fettle-dev/fettle/test/await"
 	"github.com/fettle-dev/fettle/test/fleet"
 	"github.com/fettle-dev/fettle/test/must"
@@ -52,29 +51,6 @@ func endsInQuarantine(p *pool) {
 	p.patchOpen(node, "{released: true}")
 	p.awaitState("the release", p.history(node, failed), p.inService(node))
 	p.assertBoots(1)
-}
-
-func haltsAndResumes(p *pool) {
-	p.liftBudget()
-	const slow, broken, later = 0, 1, 2
-	p.start(fleet.Options{Nodes: 3, Work: &fleet.Work{
-		Fails: func(i int, _ stages.Task) bool { return i == broken },
-		Cures: func(i int, _ stages.Task) []string { return map[int][]string{later: {gpuCheck}}[i] },
-	}})
-	p.policy("limits: {maxActive: 3, haltAfterFailures: 1}", rebootsGPUs)
-	p.breakCheck(slow, gpuCheck)
-	p.awaitState("the first reboot", p.history(p.Name(slow), "Verifying/*"))
-	p.breakCheck(broken, gpuCheck)
-	p.awaitState("the halt", p.history(p.Name(broken), "Quarantined/StepsFailed reboot=Failed"), p.policyIs(fettlev1alpha1.RepairPolicyHalted, true))
-
-	p.breakCheck(later, gpuCheck)
-	must.NoError(p.t, p.ClearCheck(p.t.Context(), slow, gpuCheck))
-	p.awaitState("the recovered node to return", p.history(p.Name(slow), rebooted), p.inService(p.Name(slow)))
-	p.stays(await.All(p.history(p.Name(later)), p.policyIs(fettlev1alpha1.RepairPolicyHalted, true)))
-
-	p.apply(`{apiVersion: fettle.dev/v1alpha1, kind: Operation, metadata: {name: %[1]s}, spec: {action: Resume, repairPolicy: %[1]s}}`, p.name)
-	p.awaitState("the next repair", p.history(p.Name(later), rebooted), p.policyIs(fettlev1alpha1.RepairPolicyHalted, false))
-	p.assertBoots(1, 0, 1)
 }
 
 // remediatorCRD takes the plural and the kind.

@@ -26,16 +26,16 @@ import (
 func TestMaintenancesAndRepairs(t *testing.T) {
 	t.Parallel()
 	for name, scenario := range map[string]func(*pool){
-		"a repair and a rollout share nodes and the last slot": sharesTheBudget,
-		"other controllers are told and obeyed":                coexists,
-		"a hold lasts until it is released or deleted":         holds,
-		"dry run only counts and Approve waits":                obeysModes,
-		"steps that cure nothing end in quarantine":            endsInQuarantine,
-		"a halted policy still returns a recovered node":       haltsAndResumes,
-		"a dead kubelet gets the external step":                powerCycles,
-		"a window closes during the drain":                     obeysWindows,
-		"the Node is recreated during a repair":                leavesANewNodeAlone,
-		"an agent from before Maintenances":                    sparesAnOldAgent,
+		"a repair passes the budget that other work shares": sharesTheBudget,
+		"other controllers are told and obeyed":             coexists,
+		"a hold lasts until it is released or deleted":      holds,
+		"dry run only counts and Approve waits":             obeysModes,
+		"steps that cure nothing end in quarantine":         endsInQuarantine,
+		"a halted policy still returns a recovered node":    haltsAndResumes,
+		"a dead kubelet gets the external step":             powerCycles,
+		"a window closes during the drain":                  obeysWindows,
+		"the Node is recreated during a repair":             leavesANewNodeAlone,
+		"an agent from before Maintenances":                 sparesAnOldAgent,
 	} {
 		t.Run(name, func(t *testing.T) { simulate(t, onPool(scenario)) })
 	}
@@ -69,11 +69,6 @@ func (p *pool) applyFile(path string) { p.apply("%s", p.read(path)) }
 
 // liftBudget lets all nodes be unavailable at once.
 func (p *pool) liftBudget() { p.patch("fleetpolicy/default", "{disruption: {maxUnavailable: 1000}}") }
-
-// budgetAllNodes gives the budget the meaning that it has in a FleetPolicy of 0.4.0.
-func (p *pool) budgetAllNodes() {
-	p.patch("fleetpolicy/default", "{disruption: {soundNodesOnly: null}}")
-}
 
 // inRealTime returns a setting that shortens a wait on a real API server. In simulated time, the default applies.
 func (p *pool) inRealTime(setting string) string {

@@ -10,7 +10,6 @@ import (
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/packages/stages"
-	"github.com/fettle-dev/fettle/test/await"
 	"github.com/fettle-dev/fettle/test/fleet"
 	"github.com/fettle-dev/fettle/test/must"
 	"github.com/fettle-dev/fettle/test/tier"
@@ -88,41 +87,6 @@ func TestRecreatedRequestRunsAgainOnlyAfterAnHour(t *testing.T) {
 	})
 }
 
-func TestHaltAndResumeSurviveTheLossOfThePolicy(t *testing.T) {
-	t.Parallel()
-	tier.Integration(t)
-	for name, event := range map[string]func(*restorable){
-		"restored first": func(p *restorable) { p.restore(p.backUp("RepairPolicy", "Operation", "Maintenance")) },
-		"restored last":  func(p *restorable) { p.restore(p.backUp("Maintenance", "Operation", "RepairPolicy")) },
-		"replaced": func(p *restorable) {
-			p.replace("RepairPolicy", time.Second)
-			p.replace("Operation", time.Second)
-		},
-	} {
-		t.Run(name, func(t *testing.T) {
-			simulateRestore(t, func(p *restorable) {
-				p.start(fleet.Options{Nodes: 3, Work: failsEveryTask})
-				halted := p.policyIs(fettlev1alpha1.RepairPolicyHalted, true)
-				p.policy("limits: {haltAfterFailures: 1}", rebootsGPUs)
-				p.breakCheck(0, gpuCheck)
-				p.awaitState("the halt", halted)
-				p.apply(`{apiVersion: fettle.dev/v1alpha1, kind: Operation, metadata: {name: resume}, spec: {action: Resume, repairPolicy: %s}}`, p.name)
-				p.f.settle()
-				event(p)
-				p.stays(p.policyIs(fettlev1alpha1.RepairPolicyHalted, false))
-
-				p.breakCheck(1, gpuCheck)
-				p.awaitState("the second halt", halted)
-				p.breakCheck(2, gpuCheck)
-				p.f.settle()
-				event(p)
-				time.Sleep(2 * time.Minute)
-				p.stays(await.All(halted, p.history(p.Name(0), "Quarantined/*"), p.history(p.Name(1), "Quarantined/*"), p.history(p.Name(2))))
-			})
-		})
-	}
-}
-
 func TestOperationRebootsEachNodeOnce(t *testing.T) {
 	t.Parallel()
 	simulateRestore(t, func(p *restorable) {
@@ -161,7 +125,7 @@ func TestStoredRecordsOpen(t *testing.T) {
 		p.apply("%s", backup)
 		p.f.startController(p.t)
 		p.awaitStoredOutcomes()
-		p.stays(p.policyIs(fettlev1alpha1.RepairPolicyHalted, true))
+		p.stays(p.policyIs(fettlev1alpha1.RepairPolicyRuleHalted, true))
 		var ops fettlev1alpha1.OperationList
 		must.NoError(p.t, p.Client.List(p.t.Context(), &ops))
 		for _, op := range ops.Items {

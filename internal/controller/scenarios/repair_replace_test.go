@@ -65,7 +65,7 @@ func TestReplace(t *testing.T) {
 	for name, scenario := range map[string]func(p *pool, node string){
 		"it drains, deletes and counts for an hour": func(p *pool, node string) {
 			unblock := p.blockDrain(node)
-			p.policy("limits: {maxPerHour: 1, haltAfterFailures: 1}", "drainConfig: {timeout: 2h}", replacesGPUs)
+			p.policy("limits: {maxPerHour: 1}", "drainConfig: {timeout: 2h}", replacesGPUs)
 			p.breakCheck(0, gpuCheck)
 			p.awaitState("the drain", p.evicting(node))
 			time.Sleep(50 * time.Minute)
@@ -121,12 +121,12 @@ func TestReplace(t *testing.T) {
 			p.assertNotDeleted(p.Name(1))
 		},
 		"a Node that lingers stays cordoned and is no failure": func(p *pool, node string) {
-			p.policy("limits: {haltAfterFailures: 1}", replacesGPUs)
+			p.policy(replacesGPUs)
 			p.breakCheck(0, gpuCheck)
 			p.awaitState("the timeout", p.history(node, "Cancelled/StillTerminating *"))
 			p.stays(p.shows("node/"+node, "{.spec.unschedulable}", "true"))
 			p.terminate(0)
-			p.stays(p.policyIs(fettlev1alpha1.RepairPolicyHalted, false))
+			p.stays(p.history(node, "Cancelled/StillTerminating *"))
 		},
 		"a stuck pod does not block a repair": func(p *pool, node string) {
 			p.f.createPod(p.t, "stuck", node, "example.com/stuck")

@@ -3,8 +3,6 @@ package scenarios
 import (
 	"testing"
 
-	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
-	"github.com/fettle-dev/fettle/test/await"
 	"github.com/fettle-dev/fettle/test/fleet"
 	"github.com/fettle-dev/fettle/test/must"
 )
@@ -15,7 +13,7 @@ func TestNodeWhoseDrainTimedOutIsRepairedWhenEmpty(t *testing.T) {
 		const timedOut = "Quarantined/DrainTimedOut reboot=TimedOut"
 		p.liftBudget()
 		p.start(fleet.Options{Nodes: 3, Work: &fleet.Work{Cures: curedByAnyStep}})
-		p.policy("limits: {haltAfterFailures: 1}", "drainConfig: {timeout: 2m}", rebootsGPUs)
+		p.policy("drainConfig: {timeout: 2m}", rebootsGPUs)
 		var unblock []func()
 		for i := range 2 {
 			unblock = append(unblock, p.blockDrain(p.Name(i)))
@@ -23,7 +21,7 @@ func TestNodeWhoseDrainTimedOutIsRepairedWhenEmpty(t *testing.T) {
 			p.awaitState("the quarantine", p.history(p.Name(i), timedOut))
 		}
 		node := p.Name(0)
-		p.stays(await.All(p.history(node, timedOut), p.policyIs(fettlev1alpha1.RepairPolicyHalted, false)))
+		p.stays(p.history(node, timedOut))
 		p.patch("fleetpolicy/default", "{disruption: {maxUnavailable: 1}}")
 
 		end := p.forbidUncordon(node)

@@ -4,7 +4,6 @@ import (
 	"testing"
 	"time"
 
-	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/packages/stages"
 	"github.com/fettle-dev/fettle/test/fleet"
 	"github.com/fettle-dev/fettle/test/must"
@@ -34,7 +33,7 @@ func TestNodeVanishesDuringARepair(t *testing.T) {
 			simulate(t, onPool(func(p *pool) {
 				p.start(fleet.Options{Nodes: 3, Work: &fleet.Work{Takes: func(int, stages.Task) time.Duration { return 10 * time.Minute }}})
 				node := p.Name(0)
-				p.policy("limits: {haltAfterFailures: 1}", "rules: [{name: gpu, when: [{check: "+gpuCheck+"}], steps: ["+tc.step+"]}]")
+				p.policy("rules: [{name: gpu, when: [{check: " + gpuCheck + "}], steps: [" + tc.step + "]}]")
 				p.breakCheck(0, gpuCheck)
 				p.f.settle()
 				if tc.broken {
@@ -47,7 +46,7 @@ func TestNodeVanishesDuringARepair(t *testing.T) {
 				}
 				p.deleteNode(0)
 				p.awaitState("the result", p.history(node, tc.want))
-				p.stays(p.policyIs(fettlev1alpha1.RepairPolicyHalted, tc.want == lost))
+				p.stays(p.history(node, tc.want))
 			}))
 		})
 	}

@@ -65,14 +65,13 @@ func TestNodeThatWaitsForJobsGivesItsSlotToAnIdleOne(t *testing.T) {
 
 func TestNodeThatWaitsForJobsKeepsItsSlot(t *testing.T) {
 	t.Parallel()
-	for name, c := range map[string]struct{ disruption, spec, idleNode string }{
-		"without soundNodesOnly":     {"soundNodesOnly: false", "", "{}"},
-		"its wait has a timeout":     {"", "podNonInterruptConfig: {timeout: 3h}", "{}"},
-		"the idle node cannot start": {"", "", `{"spec":{"taints":[{"key":"other","effect":"NoSchedule"}]}}`},
+	for name, c := range map[string]struct{ spec, idleNode string }{
+		"its wait has a timeout":     {"podNonInterruptConfig: {timeout: 3h}", "{}"},
+		"the idle node cannot start": {"", `{"spec":{"taints":[{"key":"other","effect":"NoSchedule"}]}}`},
 	} {
 		t.Run(name, func(t *testing.T) {
 			simulate(t, onPool(func(p *pool) {
-				finishJob := p.parkTwoOfFour("maxUnavailable: 2, "+c.disruption, c.spec)
+				finishJob := p.parkTwoOfFour("maxUnavailable: 2", c.spec)
 				p.f.patch(p.t, p.f.node(p.t, p.Name(3)), c.idleNode)
 				finishJob[3]()
 				p.assertAfter(70*time.Minute, p.keepsAdmission(0), p.keepsAdmission(1), p.hasCordon(p.Name(0)), p.hasCordon(p.Name(1)), p.hasBooted(3, 0))

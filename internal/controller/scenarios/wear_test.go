@@ -56,7 +56,7 @@ func TestIncurableNodesDoNotStopRepair(t *testing.T) {
 		}
 		g.reportGPU(3, "GPULost")
 		g.awaitState("the repair beyond the budget", g.history(g.Name(3), "Succeeded/*"))
-		must.NoError(g.t, g.policyIs(fettlev1alpha1.RepairPolicyHalted, false)(g.t.Context()))
+		must.NoError(g.t, g.policyIs(fettlev1alpha1.RepairPolicyRuleHalted, false)(g.t.Context()))
 	})
 }
 

@@ -31,7 +31,6 @@ func TestPausesExtendTheDefaultExpiry(t *testing.T) {
 		"a paused fleet":         {during: Input{Pause: planner.RecheckPause("incident")}, want: 27},
 		"a stopped fleet":        {during: Input{FleetStop: "Suspended"}, want: 27},
 		"a paused policy":        {during: Input{Stop: planner.Wait{Reason: planner.PolicyPaused}}, want: 27},
-		"a halted policy":        {during: Input{Stop: planner.Wait{Reason: planner.PolicyHalted}}, want: 27},
 		"a halt behind a window": {during: Input{Stop: planner.Wait{Reason: planner.WindowClosed}, Wait: planner.Wait{Reason: planner.Halted}}, want: 27},
 	} {
 		node := &corev1.Node{ObjectMeta: metav1.ObjectMeta{UID: "node"}}

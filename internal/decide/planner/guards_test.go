@@ -47,7 +47,7 @@ func TestEveryGuardAgainstEveryKindOfWork(t *testing.T) {
 	freshMember := Node{ControlPlane: true, Unavailable: true, ForeignCordon: fresh}
 	cases := []guardCase{
 		{guard: "fleetPaused", name: "paused", pause: "incident", want: FleetPaused},
-		{guard: "fleetPaused", name: "new and broken node", pause: "incident", node: Node{New: true, Unavailable: true, Fatal: true}, want: FleetPaused},
+		{guard: "fleetPaused", name: "new and broken node", pause: "incident", node: Node{New: true, Unavailable: true}, want: FleetPaused},
 		{guard: "fleetStopped", name: "stopped", stop: "Blind", want: FleetStopped, passes: live},
 		{guard: "otherController", name: "on this node", node: Node{Foreign: "upgrade"}, want: OtherController, passes: live, rechecked: true},
 		{guard: "otherController", name: "on another node", other: Node{Foreign: "upgrade"}},
@@ -74,10 +74,11 @@ func TestEveryGuardAgainstEveryKindOfWork(t *testing.T) {
 		{guard: "controlPlane", name: "another controller has another member", node: member, other: Node{ControlPlane: true, Foreign: "remediator"},
 			want: ControlPlaneBusy, passes: live, rechecked: true},
 		{guard: "controlPlane", name: "worker", other: deadMember},
-		{guard: "budget", name: "spent", budget: &Budget{Max: 1}, other: Node{Unavailable: true}, want: BudgetSpent, passes: live},
+		{guard: "budget", name: "spent", budget: &Budget{Max: 1}, other: Node{Unavailable: true}, want: BudgetSpent, passes: append(live, UrgentRepair)},
 		{guard: "budget", name: "left", budget: &Budget{Max: 2}, other: Node{Unavailable: true}},
 		{guard: "budget", name: "unavailable node", budget: &Budget{Max: 1}, node: Node{Unavailable: true}, other: Node{Unavailable: true}},
-		{guard: "budget", name: "work in another domain", budget: &Budget{Max: 2, OneDomain: true}, other: Node{Domain: "b", StillAdmitted: true}, want: OtherDomain, passes: live},
+		{guard: "budget", name: "work in another domain", budget: &Budget{Max: 2, OneDomain: true}, other: Node{Domain: "b", StillAdmitted: true}, want: OtherDomain,
+			passes: append(live, UrgentRepair)},
 	}
 	for _, g := range guards {
 		if !slices.ContainsFunc(cases, func(c guardCase) bool { return c.guard == g.name && c.want != "" }) {

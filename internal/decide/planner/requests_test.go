@@ -69,20 +69,6 @@ func TestRepairOvertakesARolloutOnlyIfItCanStart(t *testing.T) {
 	}
 }
 
-func TestRepairWaitsOnlyForWorkThatFreesTheBudget(t *testing.T) {
-	for cordonedByOthers, want := range map[bool]planner.Reason{false: planner.BudgetSpent, true: ""} {
-		f := newFleet(2)
-		f.Budget = &planner.Budget{Max: 1}
-		f.Nodes[0].Unavailable = true
-		f.Nodes[0].CordonedByOthers = cordonedByOthers
-		f.Nodes[1].Fatal = true
-		f.Requests = []planner.Request{{Name: "reboot", Kind: planner.PlannedRequest, Active: true}, {Name: "repair", Node: 1, Kind: planner.UrgentRepair}}
-		if got := planner.Admit(f).Requests[1]; got.Reason != want {
-			t.Errorf("cordoned by others is %t: the repair waits for %+v", cordonedByOthers, got)
-		}
-	}
-}
-
 func TestUrgentRequestOvertakesOnlyIfTheGateStaysOpen(t *testing.T) {
 	for name, tc := range map[string]struct {
 		gate         string

@@ -65,7 +65,7 @@ func TestFaultyNodeInARollout(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			f := newFleet(2, newRollout("r", 1, 1, 1))
-			f.Budget = &planner.Budget{Max: 1, SoundOnly: true}
+			f.Budget = &planner.Budget{Max: 1}
 			f.Nodes[0] = c.node
 			f.Nodes[0].Faulty = true
 			f.Nodes[1].Unavailable = c.spent

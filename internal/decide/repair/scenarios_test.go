@@ -103,64 +103,6 @@ func TestRepeatOffenderIsQuarantinedUntilReleased(t *testing.T) {
 	w.expect(0, inService, did(rebooted, rebooted, rebooted, rebooted), verified, verified, verified, "Quarantined Relapse", verified)
 }
 
-func TestStormLimitPausesOnlyItsRule(t *testing.T) {
-	w := newWorld(t, 20, newRule("Wrong", reboot), newRule("Real", reboot))
-	w.policy.Spec.Limits.MaxActive = count(2)
-	w.policy.Spec.Limits.Storm = &fettlev1alpha1.StormLimit{Percent: new(int32(20))}
-	for i := range 15 { // the first nodes are rebooted before the storm is visible
-		w.breakHost(i, "Wrong", "")
-		w.run(20 * time.Second)
-	}
-	w.breakHost(14, "Real", rebooted)
-	w.run(time.Hour)
-	w.expect(0, inService, did(rebooted), "Cancelled Storm")
-	w.expect(2, cordoned, nil, "Waiting Storm")
-	w.expect(13, inService, nil)
-	w.expect(14, inService, did(rebooted), verified)
-
-	for _, h := range w.hosts[1:] {
-		h.checks = nil
-	}
-	w.run(5 * time.Minute)
-	w.expect(0, inService, did(rebooted), "Cancelled Storm")
-	w.run(time.Hour)
-	w.expect(0, cordoned, did(rebooted), "Cancelled Storm", "Quarantined Relapse")
-}
-
-func TestHaltLatchesAndStillReleasesRecoveredNodes(t *testing.T) {
-	w := newWorld(t, 40, newRule("Xid", reboot))
-	w.policy.Spec.Limits = &fettlev1alpha1.RepairLimits{MaxActive: count(9), MaxPerHour: count(9), HaltAfterFailures: new(int32(3))}
-	w.policy.Spec.Limits.Storm = &fettlev1alpha1.StormLimit{AtLeast: new(int32(5))}
-	for i := range 3 {
-		w.breakHost(i, "Xid", "")
-	}
-	w.run(10 * time.Minute)
-	slow := w.breakHost(3, "Xid", "")
-	w.run(7 * time.Minute)
-	if c := apimeta.FindStatusCondition(w.policy.Status.Conditions, fettlev1alpha1.RepairPolicyHalted); c == nil || c.Reason != TooManyFailures {
-		t.Fatalf("got the conditions %+v", w.policy.Status.Conditions)
-	}
-	slow.checks = nil
-	w.breakHost(4, "Xid", rebooted)
-	w.run(time.Hour)
-	w.expect(3, inService, did(rebooted), verified)
-	w.expect(4, inService, nil)
-	w.policy.Status = Resume(w.policy.Status, w.now)
-	w.run(time.Hour)
-	w.expect(4, inService, did(rebooted), verified)
-}
-
-func TestTooManyQuarantinedNodesHalt(t *testing.T) {
-	w := newWorld(t, 10, newRule("Xid", reboot))
-	w.policy.Spec.Limits.MaxQuarantined = count(1)
-	for i := range 3 {
-		w.breakHost(i, "Xid", "")
-		w.run(time.Hour)
-	}
-	w.expect(1, cordoned, did(rebooted), "Quarantined StepsFailed")
-	w.expect(2, inService, nil)
-}
-
 func TestDeadKubeletGetsTheExternalStep(t *testing.T) {
 	w := newWorld(t, 3, fettlev1alpha1.RepairRule{
 		Name: "dead", When: []fettlev1alpha1.FaultMatch{{Condition: "Ready", Status: "Unknown", For: &metav1.Duration{Duration: 5 * time.Minute}}},
@@ -184,23 +126,17 @@ func TestDeadKubeletGetsTheExternalStep(t *testing.T) {
 	w.expect(0, inService, nil, verified)
 }
 
-func TestRepairAndRolloutShareNodesAndBudget(t *testing.T) {
+func TestRepairPassesTheBudgetThatARolloutSpends(t *testing.T) {
 	w := newWorld(t, 3, newRule("Xid", reboot))
 	w.budget = &planner.Budget{Max: 1}
 	w.hosts[0].rollout, w.hosts[1].rollout, w.hosts[2].rollout = planner.Working, planner.Idle, planner.Idle
 	w.breakHost(1, "Xid", rebooted)
-	request := w.request(0, reboot)
+	w.request(0, reboot)
 	w.run(time.Minute)
 	w.expect(0, inService, nil, "Waiting RolloutInProgress")
-	w.expect(1, cordoned, nil, "Waiting BudgetSpent")
-	request.Spec.Cancelled, w.hosts[0].rollout = true, planner.Complete
-	w.run(time.Minute)
-	if w.expect(1, cordoned, did(rebooted), "Verifying AwaitsHealth"); w.hosts[1].rollout != planner.Idle || w.hosts[2].rollout != planner.Idle {
-		t.Error("the rollout took the last slot")
-	}
-	w.run(5 * time.Minute)
-	if w.hosts[1].rollout != planner.Working {
-		t.Error("the rollout did not continue")
+	w.expect(1, cordoned, did(rebooted), "Verifying AwaitsHealth")
+	if w.hosts[1].rollout != planner.Idle || w.hosts[2].rollout != planner.Idle {
+		t.Error("the rollout took a second node")
 	}
 }
 

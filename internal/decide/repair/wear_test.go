@@ -114,18 +114,6 @@ func TestStormStopsNoOtherFaultAndClosesTheNextNodeAfterARelease(t *testing.T) {
 	w.expect(6, cordoned, nil, "Quarantined NeedsTechnician")
 }
 
-func TestSimultaneousQuarantinesDoNotOvershootTheirLimit(t *testing.T) {
-	w := newFleet(t, 40)
-	w.policy.Spec.Limits.MaxQuarantined = count(2)
-	for i := range 7 {
-		w.breakHost(i, "Broken", "")
-	}
-	w.run(time.Minute)
-	if got := w.countCordoned(); got != 3 {
-		t.Errorf("%d nodes are cordoned, want 3", got)
-	}
-}
-
 func TestNodeThatFailsEveryThreeDaysIsQuarantined(t *testing.T) {
 	w := newFleet(t, 1)
 	for range 4 {

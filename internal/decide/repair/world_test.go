@@ -43,7 +43,6 @@ type world struct {
 
 type memory struct {
 	permit             maintenance.Permit
-	overBudget         bool
 	evaluated, granted bool
 	wait, stop         planner.Wait
 	admission          string
@@ -192,9 +191,6 @@ func (w *world) pass() {
 		mem.permit = r.Permit
 		mem.permit.Closes = r.Permit.Closes && decision.MayClose[i]
 		mem.granted = mem.granted || !fleet.Requests[i].Active && mem.wait == planner.Wait{}
-		if !fleet.Requests[i].Active && mem.wait == (planner.Wait{}) {
-			mem.overBudget = slices.Contains(decision.OverBudget, r.Maintenance.Spec.NodeName)
-		}
 	}
 	for _, a := range decision.Outcomes[0].Admitted {
 		w.hosts[a.Member].rollout = planner.Working
@@ -207,7 +203,7 @@ func (w *world) reconcile(h *host) {
 		mem := w.memoryOf(m)
 		in := maintenance.Input{
 			Now: w.now, Maintenance: m, Health: h.health(), Cordoned: nodemeta.CordonedFor(h.node, m.Name), FleetStop: w.fleetStop, Unready: w.unready,
-			Evaluated: mem.evaluated, Granted: mem.granted, OverBudget: mem.overBudget, Wait: mem.wait, Stop: mem.stop, Permit: mem.permit, Progress: h.progress, Observed: mem.observed,
+			Evaluated: mem.evaluated, Granted: mem.granted, Wait: mem.wait, Stop: mem.stop, Permit: mem.permit, Progress: h.progress, Observed: mem.observed,
 		}
 		if in.Request = h.request; in.Stop == (planner.Wait{}) && w.closed != "" && !maintenance.IsUrgent(m) {
 			in.Stop = planner.Wait{Reason: planner.WindowClosed}
@@ -421,10 +417,10 @@ func (w *world) hasSharedFault() bool {
 	return len(w.policy.Status.Storms) > 0 || slices.ContainsFunc(w.all, maintenance.HasSharedCause)
 }
 
-// allowedExcess counts the urgent repairs that started although the budget was spent.
+// allowedExcess counts the urgent repairs, which need no budget.
 func (w *world) allowedExcess() (count int) {
 	for _, m := range w.all {
-		if m.Active() && m.Status.OverBudget && maintenance.IsUrgent(m) {
+		if m.Active() && maintenance.IsUrgentRepair(m) {
 			count++
 		}
 	}

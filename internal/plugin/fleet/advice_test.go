@@ -78,7 +78,7 @@ func TestWhyAndTicketOfferASilence(t *testing.T) {
 		changes texts
 		want    string
 	}{
-		"besides three other commands": {inQuarantine(policyHalted), "silence a GPULost --part 0000:10:00.0 --for 7d"},
+		"besides three other commands": {inQuarantine(ruleHalted), "silence a GPULost --part 0000:10:00.0 --for 7d"},
 		"part with a space":            {texts{recording(fan)}, "silence a FanFailed --part 'Fan 3' --for"},
 		"a code":                       {texts{recording(`{reason: XidResetRequired, part: gpu0, codes: [Xid119], class: Broken}`)}, "silence a Xid119 --part gpu0 --for"},
 		"code like a flag":             {texts{recording(`{reason: XidFatal, codes: [--all], class: Broken}`)}, "silence a XidFatal --for"},
@@ -100,16 +100,12 @@ func TestWhyAndTicketOfferASilence(t *testing.T) {
 
 func TestStormOffersASilenceOfItsNodes(t *testing.T) {
 	type texts = []string
-	const (
-		paused      = `repairPolicies: [{spec: {limits: {storm: {atLeast: 1}}}, status: {nodes: 8, storms: []}}]`
-		coolingDown = `repairPolicies: [{status: {storms: [{ends: "2999-01-01T00:00:00Z"}]}}]`
-	)
+	const coolingDown = `repairPolicies: [{status: {storms: [{ends: "2999-01-01T00:00:00Z"}]}}]`
 	for name, test := range map[string]struct {
 		changes texts
 		want    string
 	}{
 		"open node":          {texts{gpuLost, namesGPU, repairPolicy, poolStorm}, "silence a GPULost --part 0000:10:00.0 --for"},
-		"paused rule":        {texts{gpuLost, repairPolicy, poolStorm, paused}, "silence a GPULost --for"},
 		"too few nodes left": {texts{gpuLost, namesGPU, repairPolicy, poolStorm, coolingDown}, "!fettle silence"},
 	} {
 		t.Run(name, func(t *testing.T) {

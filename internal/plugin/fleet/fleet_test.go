@@ -161,7 +161,7 @@ func TestWhyNode(t *testing.T) {
 		{"paused", texts{idle, `nodeWrights: [{metadata: {annotations: {nodewright.nvidia.com/pause: "true"}}}]`}, texts{"has not started", "kubectl fettle resume w"}},
 		{"behind a paused one", texts{idle, `nodeWrights: [{}, {metadata: {name: first, annotations: {nodewright.nvidia.com/pause: "true"}}, status: {status: complete}}]`},
 			texts{"first comes first, and is paused", "resume first"}},
-		{"budget spent", texts{idle, `nodeWrights: [{status: {conditions: [{type: PolicyHolds, status: "True", reason: BudgetSpent}]}}]`}, texts{"BudgetSpent", "hosts --by reason"}},
+		{"budget spent", texts{idle, `nodeWrights: [{status: {conditions: [{type: PolicyHolds, status: "True", reason: BudgetSpent}]}}]`}, texts{"BudgetSpent", "kubectl fettle status"}},
 		{"unlisted node waits for a new version", texts{admitted, `hostWorks: [{spec: {work: [{admission: {outcome: Succeeded}, packages: [{name: p, spec: {version: 0.9.0}}]}]}}]`},
 			texts{"has not started"}},
 	} {

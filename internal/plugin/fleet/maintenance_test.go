@@ -13,9 +13,8 @@ const (
   checks: [{check: gpu, status: fatal, reason: GPULost, since: "2026-01-01T11:55:00Z"}]}}}]`
 	repairPolicy = `repairPolicies: [{metadata: {name: p}, status: {nodes: 10, conditions: [{type: Ready, status: "True", reason: Automatic}]},
   spec: {nodeSelector: {matchLabels: {pool: gpu}}, mode: Automatic, rules: [{name: r, when: [{reasons: [GPULost]}], steps: [{restartUnits: {units: [u]}}, {reboot: {}}]}]}}]`
-	policyHalted = `repairPolicies: [{status: {conditions: [{status: "False", reason: Halted, message: "3 failed; check them, then run: kubectl fettle repairs resume p"},
-  {type: Halted, status: "True", reason: TooManyFailures, message: 3 failed}]}}]`
-	storm     = `repairPolicies: [{spec: {limits: {storm: {percent: 20}}}, status: {rules: [{name: r, storm: true, matching: 8}], conditions: [{}, {type: Storm, message: paused}]}}]`
+	ruleHalted = `repairPolicies: [{status: {rules: [{name: r, halted: NodesHarmed}], conditions: [{},
+  {type: RuleHalted, status: "True", reason: NodesHarmed, message: "3 failed; check them, then run: kubectl fettle repairs resume p"}]}}]`
 	requested = `maintenances: [{metadata: {name: m, creationTimestamp: "2026-01-01T11:00:00Z"}, spec: {nodeName: a, reason: firmware, steps: [{reboot: {}}]},
   status: {nodeUID: a, phase: Waiting}}]`
 	asRepair  = `maintenances: [{spec: {urgency: Urgent, repair: {policy: p, rule: r}}}]`
@@ -39,11 +38,8 @@ func TestWhyANodeIsNotRepaired(t *testing.T) {
 		"dry run":              {texts{`repairPolicies: [{spec: {mode: DryRun}}]`}, texts{"repair p DryRun: rule r", "try restartUnits; if that fails, reboot", `patch repairpolicy p --type=merge -p '{"spec":{"mode":"Approve"}}'`}},
 		"dry run of the chart": {texts{`repairPolicies: [{metadata: {annotations: {fettle.dev/chart-spec: "{}"}}, spec: {mode: DryRun}}]`}, texts{"Helm values, set repairPolicy.spec.mode=Approve"}},
 		"paused":               {texts{`repairPolicies: [{spec: {paused: true}}]`}, texts{"repair p Paused", "kubectl fettle repairs resume p"}},
-		"halted":               {texts{policyHalted}, texts{"repair p Halted", "halted: 3 failed\n", "kubectl fettle repairs resume p"}},
+		"halted":               {texts{ruleHalted}, texts{"repair p Halted", "halted: 3 failed\n", "kubectl fettle repairs resume p"}},
 		"invalid":              {texts{`repairPolicies: [{status: {conditions: [{reason: Invalid, message: bad}]}}]`}, texts{"invalid: bad", "kubectl edit repairpolicy p"}},
-		"storm":                {texts{storm}, texts{"repair p Storm", "8 of 10 nodes", "hosts --by reason"}},
-		"cooldown":             {texts{storm, `repairPolicies: [{status: {rules: [{stormEnds: "2026-01-01T12:05:00Z"}]}}]`}, texts{"until 2026-01-01T12:05:00Z"}},
-		"small limit":          {texts{`repairPolicies: [{spec: {mode: DryRun, limits: {storm: {atLeast: 1}}}}]`}, texts{"repair p DryRun"}},
 		"recent fault":         {texts{`repairPolicies: [{spec: {rules: [{when: [{for: 8m}]}]}}]`}, texts{"TooRecent", "another 3m"}},
 		"no rule":              {texts{`repairPolicies: [{spec: {rules: [{when: [{reasons: [Other]}]}]}}]`}, texts{"NoRule"}},
 		"other nodes":          {texts{`nodes: [{metadata: {labels: {pool: cpu}}}]`}, texts{"NotSelected", "does not select"}},
@@ -60,8 +56,8 @@ func TestWhyANodeIsNotRepaired(t *testing.T) {
 			texts{"would try reboot\n"}},
 		"approval": {texts{requested, asRepair, waitsWith("Waiting", "Approval", "the repair needs approval; run: kubectl fettle repairs approve a")},
 			texts{"Unhealthy", "rule r of RepairPolicy p", "waits for  Approval: the repair needs approval\n", "kubectl fettle repairs approve a", "!repair p"}},
-		"quarantined": {texts{requested, asRepair, started, ended, isolated, ownCordon, policyHalted},
-			texts{"Quarantined (StepsFailed, from repairpolicy/p)", "until the quarantine is released", "reboot: NotVerified: still broken", "release a", "repairs resume p", "!uncordon", "!cancel"}},
+		"quarantined": {texts{requested, asRepair, started, ended, isolated, ownCordon},
+			texts{"Quarantined (StepsFailed, from repairpolicy/p)", "until the quarantine is released", "reboot: NotVerified: still broken", "release a", "!uncordon", "!cancel"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			x, _ := cluster(t, append(texts{gpuLost, repairPolicy}, test.changes...)...).WhyNode("a", hints)
@@ -125,10 +121,10 @@ func TestStatusProblemsOfRepairs(t *testing.T) {
 		"two approvals":     {texts{requested, waitsWith("Waiting", "Approval", ""), second}, "2 Maintenances Approval"},
 		"a spent budget":    {texts{requested, waitsWith("Waiting", "BudgetSpent", "")}, "maintenance/m BudgetSpent"},
 		"a budget in use":   {texts{requested, started, `maintenances: [{}, {status: {waitingFor: {reason: BudgetSpent}}}]`}, ""},
-		"a halt":            {texts{repairPolicy, policyHalted, requested, started, ended, isolated}, "repairpolicy/p Halted, node a StepsFailed"},
+		"a halt":            {texts{repairPolicy, ruleHalted, requested, started, ended, isolated}, "repairpolicy/p RuleHalted, node a StepsFailed"},
 		"a released node":   {texts{requested, started, ended, isolated, `maintenances: [{status: {releaseTime: "2026-01-01T11:59:00Z"}}]`}, ""},
-		"a storm":           {texts{repairPolicy, storm}, "repairpolicy/p Storm"},
-		"a storm in a test": {texts{repairPolicy, storm, `repairPolicies: [{spec: {mode: DryRun}}]`}, ""},
+		"a storm":           {texts{repairPolicy, poolStorm}, "repairpolicy/p Storm"},
+		"a storm in a test": {texts{repairPolicy, poolStorm, `repairPolicies: [{spec: {mode: DryRun}}]`}, ""},
 		"an invalid window": {texts{`policy: {spec: {windows: [{name: w, start: "22:00", timeZone: Mars/Olympus}]}}`}, "window/w Invalid"},
 	} {
 		var got []string

@@ -232,8 +232,8 @@ func TestNextRepairAdvisesHelmValuesForTheChartsPolicy(t *testing.T) {
 
 func TestNextRepair(t *testing.T) {
 	for change, want := range map[string][]string{
-		`{}`:         {"RepairPolicy p will repair or quarantine it again,", "silence a GPULost --part 0000:10:00.0 --for"},
-		policyHalted: {"once the policy is resumed"},
+		`{}`:       {"RepairPolicy p will repair or quarantine it again,", "silence a GPULost --part 0000:10:00.0 --for"},
+		ruleHalted: {"once the policy is resumed"},
 		`repairPolicies: [{spec: {mode: Approve}}]`:               {"will request another repair"},
 		`repairPolicies: [{spec: {mode: DryRun}}]`:                {"!RepairPolicy"},
 		`repairPolicies: [{spec: {rules: [{urgency: Planned}]}}]`: {"!RepairPolicy"},

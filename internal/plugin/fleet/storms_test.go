@@ -15,7 +15,7 @@ const (
 	inIncident = `maintenances: [{metadata: {annotations: {fettle.dev/shared-cause: "{}"}}, status: {reason: SharedCause, attempts: []}}]`
 	keepsPods  = `{repairPolicies: [{spec: {quarantine: {drain: true}}}], maintenances: [{status: {endTime: "2026-01-01T11:56:00Z",
   conditions: [{type: SafeToSwitchOff, status: "False", reason: PodsRemain, message: ns/job remains}]}}]}`
-	soundOnly = `policy: {spec: {disruption: {maxUnavailable: 10%, soundNodesOnly: true}}}`
+	tenPercent = `policy: {spec: {disruption: {maxUnavailable: 10%}}}`
 )
 
 func closedFor(reason string, more ...string) []string {
@@ -73,7 +73,7 @@ func TestClosedNodeIsOutOfServiceAndNotSafe(t *testing.T) {
 func TestSpentBudgetNamesSoundNodesAndTheirPool(t *testing.T) {
 	const other = `{nodes: [{}, {metadata: {name: b}, spec: {unschedulable: true}, status: {capacity: {nvidia.com/gpu: 8}, conditions: [{type: Ready, status: "True"}]}}],
   nodeWrights: [{status: {conditions: [{type: PolicyHolds, status: "True", reason: BudgetSpent}]}}]}`
-	s := cluster(t, inQuarantine(idle, soundOnly, other)...).Status(hints)
+	s := cluster(t, inQuarantine(idle, tenPercent, other)...).Status(hints)
 	want := []string{"GPU nodes: 1 of at most 1 (b)"}
 	if s.Budget.Unavailable != 1 || !slices.Equal(s.Budget.DescribePools(), want) {
 		t.Errorf("got %+v", s.Budget)

@@ -81,8 +81,8 @@ func TestBestCommandComesFirst(t *testing.T) {
 		"missing GPU": {texts{agentAsUnit, failingCheck("gpu-pci", "GPUCountLow")}, texts{"ssh a sudo nodeagent status", "ssh a sudo nodeagent inventory accept"}},
 		"name for two shells": {texts{agentAsUnit, failingCheck("a b", "Flapping")},
 			texts{"ssh a sudo nodeagent status", `ssh a sudo nodeagent clear-flapping ''\''a b'\'''`}},
-		"quarantine of a faulty node": {texts{agentAsUnit, gpuLost, repairPolicy, policyHalted, requested, asRepair, started, ended, isolated},
-			texts{"kubectl fettle ticket a", "kubectl fettle release a --wait", "kubectl fettle repairs resume p"}},
+		"quarantine of a faulty node": {texts{agentAsUnit, gpuLost, repairPolicy, requested, asRepair, started, ended, isolated},
+			texts{"kubectl fettle ticket a", "kubectl fettle release a --wait", "ssh a sudo nodeagent status"}},
 		"reboot in progress": {texts{requested, started, ownCordon}, texts{"kubectl fettle wait a", "kubectl fettle cancel maintenance/m"}},
 	} {
 		x, _ := cluster(t, test.changes...).WhyNode("a", hints)

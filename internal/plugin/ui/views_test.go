@@ -135,6 +135,6 @@ func TestCountsExplainTheirDifference(t *testing.T) {
 	all := newSnapshot(&s.Objects, testHints, "").overview().Figures
 	equal(t, "the counts", []string{all[1].Detail, all[1].Note, all[2].Detail, all[2].Note}, []string{
 		"3 out of service", "2 cordoned or not Ready, 1 only tainted",
-		"2 unavailable, limit 4", "cordoned, not Ready or updating; taints do not count",
+		"2 unavailable, limit 4", "nodes without GPUs: 2 of at most 4 (gpu-0001, gpu-0002); nodes that their own fault has closed do not count",
 	})
 }

@@ -90,7 +90,7 @@ func (l *loop) repairNode(ctx context.Context, i int) error {
 		}
 	}
 	for _, do := range []func() error{
-		func() error { return l.fleet.SetCheck(ctx, i, fault) },
+		func() error { return l.fleet.SetCheck(ctx, i, faultOf(i)) },
 		controller(func() error { return l.api.Create(ctx, m) }),
 		recordOnMaintenance("admitted", ""),
 		phase(fettlev1alpha1.MaintenanceDraining),

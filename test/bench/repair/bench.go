@@ -35,12 +35,15 @@ metadata: {name: gpu}
 spec:
   nodeSelector: {}
   mode: Automatic
-  rules: [{name: gpu, when: [{reasons: [GPUFellOffTheBus]}], steps: [{reboot: {}}]}]
+  rules: [{name: gpu, when: [{check: ` + check + `}], steps: [{reboot: {}}]}]
   verify: {soak: 0s, probation: 0s}
-  limits: {maxActive: 100%, maxPerHour: 100%, storm: {percent: 100}}`
+  limits: {maxActive: 100%, maxPerHour: 100%}`
 )
 
-var fault = fettlev1alpha1.HostCheck{Check: check, Reason: "GPUFellOffTheBus", Message: "Xid 79 on GPU 0000:3b:00.0"}
+// faultOf returns a different fault for each node, because one fault on all of them would be an incident.
+func faultOf(node int) fettlev1alpha1.HostCheck {
+	return fettlev1alpha1.HostCheck{Check: check, Reason: fmt.Sprint("Fault", node), Message: "Xid 79 on GPU 0000:3b:00.0"}
+}
 
 // round holds the measurements of one turn of the controller and the bare loop.
 type round struct {
@@ -135,7 +138,7 @@ func (b *bench) repair(ctx context.Context, r *round) error {
 	if r.writes, err = b.writesDuring(ctx, func() error {
 		return errors.Join(b.eachFault(func(i int) error {
 			boots[i] = b.fleet.Boots(i)
-			return b.fleet.SetCheck(ctx, i, fault)
+			return b.fleet.SetCheck(ctx, i, faultOf(i))
 		}), until(func() string { return b.watcher.unfinished(b.faults) }))
 	}); err != nil {
 		return err

@@ -2,29 +2,18 @@ package promises
 
 import (
 	"slices"
-	"time"
 
 	"k8s.io/apimachinery/pkg/util/intstr"
-	"k8s.io/apimachinery/pkg/util/sets"
 
-	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
 )
 
 // budget checks the FleetPolicy's budget, which is part of promise 1.
-type budget struct {
-	// extra has the repairs that were admitted beyond the budget.
-	extra sets.Set[workKey]
-}
+type budget struct{}
 
-func newBudget() *budget { return &budget{extra: sets.New[workKey]()} }
-
-func (b *budget) observe(h *history, e event, fail failFunc) {
+func (budget) observe(h *history, e event, fail failFunc) {
 	switch e := e.(type) {
 	case admitted:
-		if e.urgentRepair() && mayBeSpentForGood(h, e.work) { // it may drain only for a later step
-			b.extra.Insert(e.workKey)
-		}
 		if !e.disruptive || h.restores(e.work) {
 			return
 		}
@@ -33,22 +22,18 @@ func (b *budget) observe(h *history, e event, fail failFunc) {
 			fail(e.node, "%s was admitted although %v spend the budget", e.Source, spenders)
 		}
 	case committed:
-		if nodes := b.drainedOnBudget(h); slices.Contains(nodes, e.node) && h.always(e.started.Add(-lag), spentBy(len(nodes)-1)) {
+		if nodes := drainedOnBudget(h); slices.Contains(nodes, e.node) && h.always(e.started.Add(-lag), spentBy(len(nodes)-1)) {
 			fail(e.node, "%v are drained at once, with a budget of %d", nodes, h.now().maxUnavailable())
 		}
 	}
 }
 
-// exceedsBudget lets urgent repairs pass a budget that no waiting would free. maxActive limits those.
+// exceedsBudget lets urgent repairs pass. maxActive limits those.
 func exceedsBudget(h *history, w work) bool {
-	if h.mayNeedNoBudget(w) || h.now().rackOf(w.node) != "" {
+	if w.urgentRepair() || h.mayNeedNoBudget(w) || h.now().rackOf(w.node) != "" {
 		return false
 	}
-	spenders := budgetSpenders(h, w)
-	if !h.surely(spentBy(len(spenders))) {
-		return false
-	}
-	return !w.urgentRepair() || !mayBeSpentForGood(h, w)
+	return h.surely(spentBy(len(budgetSpenders(h, w))))
 }
 
 func exceedsPoolBudget(h *history, w work) bool {
@@ -72,41 +57,15 @@ func (h *history) mayNeedNoBudget(w work) bool {
 	})
 }
 
-// mayBeExempt reports whether the budget covers only sound nodes, and a node has had a fault.
+// mayBeExempt reports whether a node has had a fault, so that the budget may not cover it.
 func (h *history) mayBeExempt(node string) bool {
-	d := h.now().fleetPolicy.Spec.Disruption
-	return d != nil && d.SoundNodesOnly && slices.ContainsFunc(h.onsets, func(o onset) bool { return o.node == node })
-}
-
-// mayBeSpentForGood reports whether the other nodes that may not return by themselves spend the budget.
-func mayBeSpentForGood(h *history, w work) bool {
-	lasting := 0
-	for node := range h.now().nodes {
-		spends := func(s *state) bool {
-			return s.unavailable(node) || s.inQuarantine(node) || s.hasWork(node, isDisruptive) || s.isAboutToQuarantine(node)
-		}
-		mayStay := !surelyReturns(h, node) || h.cordonedByOthers.Has(node)
-		if node != w.node && h.possibly(spends) && mayStay {
-			lasting++
-		}
-	}
-	return h.possibly(spentBy(lasting))
-}
-
-// isAboutToQuarantine reports whether a node has a new request for a quarantine. One pass can admit that and a repair, and write them in
-// either order.
-func (s *state) isAboutToQuarantine(node string) bool {
-	return anyOf(s.maintenances, func(m *fettlev1alpha1.Maintenance) bool {
-		return m.Spec.NodeName == node && m.Status.Phase == "" && m.Spec.Steps[0].Quarantine != nil
-	})
+	return slices.ContainsFunc(h.onsets, func(o onset) bool { return o.node == node })
 }
 
 // budgetSpenders returns the other nodes that count against work.
 func budgetSpenders(h *history, w work) (nodes []string) {
 	for node := range h.now().nodes {
-		// One pass can admit a hold and then an extra repair, and write them in either order.
-		followsHold := w.holds && h.now().hasWork(node, func(other work) bool { return other.urgentRepair() && time.Since(other.started) < lag })
-		if node != w.node && !followsHold && h.now().rackOf(node) == "" && spendsBudget(h, node, w.urgent) {
+		if node != w.node && h.now().rackOf(node) == "" && spendsBudget(h, node, w.urgent) {
 			nodes = append(nodes, node)
 		}
 	}
@@ -155,9 +114,9 @@ func (s *state) returnsByItself(node string) bool {
 }
 
 // drainedOnBudget returns the drained nodes that needed budget and will return it.
-func (b *budget) drainedOnBudget(h *history) (nodes []string) {
+func drainedOnBudget(h *history) (nodes []string) {
 	for _, w := range h.now().work {
-		drained := w.open && isCommitted(w) && !b.extra.Has(w.workKey) && h.now().rackOf(w.node) == ""
+		drained := w.open && isCommitted(w) && !w.urgentRepair() && h.now().rackOf(w.node) == ""
 		if drained && h.now().returnsByItself(w.node) && neededBudget(h, w) {
 			nodes = append(nodes, w.node)
 		}

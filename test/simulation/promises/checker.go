@@ -58,7 +58,7 @@ func NewChecker() *Checker {
 		tally:    tally{counts: map[Protection]int{}},
 		reported: sets.New[string](),
 		promises: map[string][]promise{
-			guardsPromise:                    {enforcement(guardsPromise), guards{}, newBudget(), &domains{}, wholeRacks{}, cordons{}, faultyNodes{}},
+			guardsPromise:                    {enforcement(guardsPromise), guards{}, budget{}, &domains{}, wholeRacks{}, cordons{}, faultyNodes{}},
 			"2 (drained means drained)":      {drained{}, handover{}},
 			evidencePromise:                  {enforcement(evidencePromise), newEvidence(), takeBack{}},
 			"4 (at most once)":               {newAtMostOnce(), newReplacements()},

@@ -42,7 +42,7 @@ func leavesDomain(h *history, w work) bool { return len(workInOtherDomains(h, w)
 // workInOtherDomains returns the nodes whose work must end before work starts in a new domain.
 func workInOtherDomains(h *history, w work) (nodes []string) {
 	policy := h.now().fleetPolicy.Spec.Disruption
-	if policy == nil || policy.TopologyKey == "" || policy.WholeRacks {
+	if policy == nil || policy.TopologyKey == "" || policy.WholeRacks || w.urgentRepair() {
 		return nil
 	}
 	domainOf := func(s *state, node string) string { return s.node(node).Labels[policy.TopologyKey] }

@@ -15,9 +15,7 @@ type duty struct {
 }
 
 var duties = []duty{
-	{WornFleet, onRepair(func(h *history, w work) bool {
-		return h.surely((*state).isWorn) && h.countRunning(w.node, isUrgentRepair) > 0
-	})},
+	{RepairBeyondBudget, onRepair(func(h *history, w work) bool { return h.surely(spentBy(len(budgetSpenders(h, w)))) })},
 	{OtherRules, onRepair(func(h *history, w work) bool {
 		return anyOf(h.repairs.byName, func(r repair) bool { return r.fault != w.fault && r.urgent && harmedInARow(h, r.work) })
 	})},

@@ -282,11 +282,8 @@ func (h *history) mayRetry(w work) bool {
 	return withdrawn(h, w.Source)
 }
 
-// harmedInARow reports whether an urgent rule has harmed too many nodes in a row. haltAfterFailures replaces that limit.
+// harmedInARow reports whether an urgent rule has harmed too many nodes in a row.
 func harmedInARow(h *history, w work) bool {
-	if h.now().limitsOf(w.policy).HaltAfterFailures != nil {
-		return false
-	}
 	var all []repair
 	for _, r := range h.repairs.byName {
 		if r.fault == w.fault && r.acted {

@@ -25,7 +25,6 @@ type history struct {
 	rolloutFailures rolloutFailures
 	harm            *harmLog
 	foreignCordons  foreignCordons
-	storms          storms
 	// onsets has the beginnings of all faults so far, oldest first.
 	onsets   []onset
 	episodes []*episode
@@ -36,7 +35,7 @@ type history struct {
 func newHistory() history {
 	return history{
 		states: []*state{{at: time.Now()}}, repairs: newRepairLog(), openGates: openGates{}, rolloutFailures: rolloutFailures{},
-		harm: &harmLog{resumed: map[cause]time.Time{}}, foreignCordons: foreignCordons{}, storms: storms{}, cordonedByOthers: sets.New[string](),
+		harm: &harmLog{resumed: map[cause]time.Time{}}, foreignCordons: foreignCordons{}, cordonedByOthers: sets.New[string](),
 	}
 }
 
@@ -47,7 +46,6 @@ func (h *history) record(e event) {
 	h.rolloutFailures.record(h, e)
 	h.harm.record(h, e)
 	h.foreignCordons.record(h, e)
-	h.storms.record(h, e)
 	h.recordEpisodes(e)
 }
 

@@ -4,20 +4,14 @@ import (
 	"slices"
 	"time"
 
-	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/apimachinery/pkg/util/intstr"
 	"k8s.io/apimachinery/pkg/util/sets"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 )
 
-const (
-	// unbudgetedPercent is the share of the nodes that run requests at once if there is no budget.
-	unbudgetedPercent = 10
-	// limits.storm pauses no rule that matches fewer than minStorm nodes.
-	minStorm      = 3
-	stormCooldown = 10 * time.Minute
-)
+// unbudgetedPercent is the share of the nodes that run requests at once if there is no budget.
+const unbudgetedPercent = 10
 
 // limitsOf returns no limits for a policy that does not exist.
 func (s *state) limitsOf(policy string) fettlev1alpha1.RepairLimits {
@@ -92,75 +86,6 @@ func (h *history) mayBeTrail(fault string) bool {
 		}
 	}
 	return isShared && len(nodes) > minShared
-}
-
-// stormPercent returns limits.storm.percent of the only policy, or 0.
-func (s *state) stormPercent() int {
-	for name := range s.repairPolicies {
-		if limit := s.limitsOf(name).Storm; limit != nil && limit.Percent != nil {
-			return int(*limit.Percent)
-		}
-	}
-	return 0
-}
-
-// inStorm counts the nodes that report the fault and have no other work, which could have caused it.
-func inStorm(h *history, w work) bool {
-	if h.ever(time.Now().Add(-2*LeaseInterval), func(s *state) bool { return s.AgentsSilent }) {
-		return false
-	}
-	reporting := 0
-	for node := range h.now().nodes {
-		reports := func(s *state) bool {
-			isOther := func(other work) bool {
-				return other.node == node && other.workKey != w.workKey && (other.open || other.ending)
-			}
-			selected := s.selected(node) && !isBeingRemoved(s.node(node))
-			inService := !s.unavailable(node) && !s.inQuarantine(node) && !anyOf(s.work, isOther)
-			return s.machines[node].Has(w.fault) && selected && inService
-		}
-		if h.surely(reports) {
-			reporting++
-		}
-	}
-	return h.surely(func(s *state) bool {
-		return s.stormPercent() > 0 && reporting >= minStorm && reporting*100 > s.stormPercent()*len(s.nodes)
-	})
-}
-
-// storms has the last storm of each rule.
-type storms map[string]storm
-
-type storm struct {
-	// seen is a time at which the storm had not ended.
-	seen   time.Time
-	policy types.UID
-}
-
-func (all storms) record(h *history, e event) {
-	if _, is := e.(Tick); !is {
-		return
-	}
-	for name, policy := range h.now().repairPolicies {
-		for _, rule := range policy.Spec.Rules {
-			if h.now().countFault(rule.Name) < minStorm {
-				continue
-			}
-			recorded := h.surely(func(s *state) bool {
-				return !s.Outage && s.repairPolicies[name] != nil && s.repairPolicies[name].UID == policy.UID
-			})
-			if recorded && inStorm(h, work{policy: name, fault: rule.Name}) {
-				all[rule.Name] = storm{time.Now(), policy.UID}
-			}
-		}
-	}
-}
-
-// inCooldown is false for a policy that was created again, because only its status has the cooldown.
-func inCooldown(h *history, w work) bool {
-	last := h.storms[w.fault]
-	policy := h.now().repairPolicies[w.policy]
-	return time.Since(last.seen) < stormCooldown-lag && policy != nil && policy.UID == last.policy && !inStorm(h, w)
 }
 
 // recordsKeptJobs reports whether a repair waits for jobs before a later step. It then has no slot.

@@ -42,11 +42,10 @@ func newProgress() *progress {
 func (p *progress) noteLimits(h *history) {
 	now := h.now()
 	for name := range now.repairPolicies {
-		halted := h.repairs.mayHalt(now, name)
 		delayed := h.repairs.mayWaitForRate(now, name)
 		for node := range now.nodes {
 			faults := slices.Collect(maps.Keys(now.machines[node].Faults))
-			staysOpen := halted || slices.ContainsFunc(faults, h.mayBeShared)
+			staysOpen := slices.ContainsFunc(faults, h.mayBeShared)
 			if staysOpen {
 				p.openUntil[node] = time.Now()
 			}
@@ -93,7 +92,7 @@ func (p *progress) observe(h *history, e event, fail failFunc) {
 			if time.Since(p.openUntil[node]) > patience && h.lasted(patience, func(s *state) bool { return s.waitsOpen(node) }) {
 				fail(node, "the node takes pods while it waits for an urgent repair%s", h.now().describeWaits(node))
 			}
-			if p.lastedUnlimited(h, node, patience, func(s *state) bool { return s.starves(node, s.goesFirstInWornFleet) }) {
+			if p.lastedUnlimited(h, node, patience, func(s *state) bool { return s.starves(node, s.hasItsTurn) }) {
 				fail(node, "the node needs an urgent repair, and none starts%s", h.now().describeWaits(node))
 			}
 			starves := func(s *state) bool { return s.starves(node, s.staysFirst) }
@@ -126,9 +125,6 @@ func (s *state) waitsForStuckPods(m *fettlev1alpha1.Maintenance) bool {
 	if repairedFault(m) == "" || m.Status.Phase != fettlev1alpha1.MaintenanceDraining || !s.mayRepair(m.Spec.NodeName, s.repairPolicies[m.Spec.Repair.Policy]) {
 		return false
 	}
-	if wait := m.Status.WaitingFor; wait != nil && wait.Reason == "OtherDomain" { // its later step needs a slot like any other
-		return false
-	}
 	var running, terminating bool
 	for _, pod := range s.pods {
 		if pod.Spec.NodeName == m.Spec.NodeName && metav1.GetControllerOf(pod).Kind != "DaemonSet" {
@@ -147,7 +143,7 @@ func (s *state) awaitsDeadNode(node string) bool {
 	})
 }
 
-// mayRepair reports whether neither a pause nor a guard other than the budget stops an urgent repair. policy may be nil.
+// mayRepair reports whether neither a pause nor a guard stops an urgent repair. policy may be nil.
 func (s *state) mayRepair(node string, policy *fettlev1alpha1.RepairPolicy) bool {
 	if policy == nil || policy.Spec.Paused {
 		return false

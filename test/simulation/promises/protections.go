@@ -20,14 +20,10 @@ const (
 	Unbudgeted         Protection = "unbudgeted-requests"
 	MaxActive          Protection = "max-active"
 	MaxPerHour         Protection = "max-per-hour"
-	Storm              Protection = "storm"
 	PerNode            Protection = "per-node"
-	HaltAfterFailures  Protection = "halt-after-failures"
-	MaxQuarantined     Protection = "max-quarantined"
 	FailureThreshold   Protection = "failure-threshold"
 	FreshChecks        Protection = "fresh-checks"
 	FreshChecksOfSteps Protection = "fresh-checks-of-steps"
-	StormCooldown      Protection = "storm-cooldown"
 	ForeignCordon      Protection = "foreign-cordon"
 	ForeignNotice      Protection = "foreign-notice"
 	CordonedMember     Protection = "cordoned-member"
@@ -47,39 +43,39 @@ const (
 
 // These have a row in duties instead.
 const (
-	WornFleet       Protection = "worn-fleet"
-	OtherRules      Protection = "other-rules"
-	SetAside        Protection = "set-aside"
-	SharedReturn    Protection = "shared-return"
-	LateReturn      Protection = "late-return"
-	FaultDuringWork Protection = "fault-during-work"
-	ObservedTime    Protection = "observed-time"
-	FinishJobs      Protection = "finish-jobs"
-	QuarantineDrain Protection = "quarantine-drain"
-	VerifiedRelease Protection = "verified-release"
-	ReplacedPart    Protection = "replaced-part"
-	AllGPUs         Protection = "all-gpus"
-	SkipQuarantine  Protection = "skip-quarantine"
-	ProviderOnce    Protection = "provider-once"
-	ProviderSlot    Protection = "provider-slot"
-	ClosedWait      Protection = "closed-wait"
-	FaultTaint      Protection = "fault-taint"
-	TaintsPerFault  Protection = "taints-per-fault"
-	RepairsPerFault Protection = "repairs-per-fault"
-	RackFault       Protection = "rack-fault"
-	RackJobs        Protection = "rack-jobs"
-	RackReturn      Protection = "rack-return"
-	RackVersion     Protection = "rack-version"
-	StormJobs       Protection = "storm-jobs"
-	IncidentJobs    Protection = "incident-jobs"
-	HalfClosed      Protection = "half-closed"
-	SilencedFault   Protection = "silenced-fault"
-	SilencedReturn  Protection = "silenced-return"
-	CrashedPod      Protection = "crashed-pod"
-	CrashInStorm    Protection = "crash-in-storm"
-	LastingTicket   Protection = "lasting-ticket"
-	LeftToRepair    Protection = "left-to-repair"
-	UnnamedJobs     Protection = "unnamed-jobs"
+	RepairBeyondBudget Protection = "repair-beyond-budget"
+	OtherRules         Protection = "other-rules"
+	SetAside           Protection = "set-aside"
+	SharedReturn       Protection = "shared-return"
+	LateReturn         Protection = "late-return"
+	FaultDuringWork    Protection = "fault-during-work"
+	ObservedTime       Protection = "observed-time"
+	FinishJobs         Protection = "finish-jobs"
+	QuarantineDrain    Protection = "quarantine-drain"
+	VerifiedRelease    Protection = "verified-release"
+	ReplacedPart       Protection = "replaced-part"
+	AllGPUs            Protection = "all-gpus"
+	SkipQuarantine     Protection = "skip-quarantine"
+	ProviderOnce       Protection = "provider-once"
+	ProviderSlot       Protection = "provider-slot"
+	ClosedWait         Protection = "closed-wait"
+	FaultTaint         Protection = "fault-taint"
+	TaintsPerFault     Protection = "taints-per-fault"
+	RepairsPerFault    Protection = "repairs-per-fault"
+	RackFault          Protection = "rack-fault"
+	RackJobs           Protection = "rack-jobs"
+	RackReturn         Protection = "rack-return"
+	RackVersion        Protection = "rack-version"
+	StormJobs          Protection = "storm-jobs"
+	IncidentJobs       Protection = "incident-jobs"
+	HalfClosed         Protection = "half-closed"
+	SilencedFault      Protection = "silenced-fault"
+	SilencedReturn     Protection = "silenced-return"
+	CrashedPod         Protection = "crashed-pod"
+	CrashInStorm       Protection = "crash-in-storm"
+	LastingTicket      Protection = "lasting-ticket"
+	LeftToRepair       Protection = "left-to-repair"
+	UnnamedJobs        Protection = "unnamed-jobs"
 )
 
 // moment is a set of the points at which work goes on.
@@ -122,14 +118,10 @@ var protections = []protection{
 	{Unbudgeted, guardsPromise, admission, isRequest, exceedsUnbudgeted, "a tenth of the nodes runs requests without a budget"},
 	{MaxActive, guardsPromise, admission, isRepair, exceedsMaxActive, "maxActive repairs are running"},
 	{MaxPerHour, guardsPromise, admission, isUrgentRepair, exceedsMaxPerHour, "maxPerHour repairs have started within an hour"},
-	{Storm, guardsPromise, admission, isUrgentRepair, inStorm, "its rule matches more nodes than limits.storm allows"},
 	{PerNode, memoryPromise, admission, isUrgentRepair, exceedsPerNode, "the node has had all the repairs of perNode"},
-	{HaltAfterFailures, memoryPromise, admission, isRepair, haltedBy(HaltAfterFailures), "haltAfterFailures repairs in a row have failed"},
-	{MaxQuarantined, memoryPromise, admission, isRepair, haltedBy(MaxQuarantined), "more than maxQuarantined nodes were quarantined"},
 	{FailureThreshold, memoryPromise, admission, hasSteps, brokeAnotherNode, "its version broke another node"},
 	{FreshChecks, evidencePromise, success, isRollout, checksAreStale, "the checks have not run since the work"},
 	{FreshChecksOfSteps, evidencePromise, success, isMaintenance, checksAreStale, "the checks have not run since the step"},
-	{StormCooldown, guardsPromise, admission, isUrgentRepair, inCooldown, "the storm of its fault has just ended"},
 	{ForeignCordon, guardsPromise, admission, isPlannedForMany, isFreshlyCordoned, "someone else has cordoned the node within an hour"},
 	{ForeignNotice, guardsPromise, admission | firstStep, isPlannedDisruption, awaitsReplacement, "a notice announces the replacement of the node"},
 	{CordonedMember, guardsPromise, admission | firstStep, isDisruptive, peerIsFreshlyCordoned, "someone else has cordoned another control plane member within an hour"},

@@ -5,31 +5,21 @@ import (
 	"slices"
 	"time"
 
-	apimeta "k8s.io/apimachinery/pkg/api/meta"
-
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 )
 
-// remembered checks promise 5: a reported halt and a quarantine survive the recreation of the object that recorded them.
+// remembered checks promise 5: a quarantine survives the recreation of the object that recorded it.
 type remembered struct {
 	// quarantines has the nodes whose quarantine no person has ended. It is true for those that were away when it began,
 	// which may return by themselves.
 	quarantines map[string]bool
-	// halts has the time at which each RepairPolicy halted, and resumed the time of the last request to resume one.
-	halts   map[string]time.Time
-	resumed time.Time
 }
 
 func newRemembered() *remembered {
-	return &remembered{quarantines: map[string]bool{}, halts: map[string]time.Time{}}
+	return &remembered{quarantines: map[string]bool{}}
 }
 
 func (r *remembered) observe(h *history, e event, fail failFunc) {
-	r.observeQuarantines(h, e, fail)
-	r.observeHalts(h, e, fail)
-}
-
-func (r *remembered) observeQuarantines(h *history, e event, fail failFunc) {
 	switch e := e.(type) {
 	case quarantined:
 		acted := slices.ContainsFunc(e.Status.Attempts, func(a fettlev1alpha1.Attempt) bool {
@@ -78,28 +68,4 @@ func wasAway(h *history, node string) bool {
 	return h.ever(h.horizon().Add(-2*LeaseInterval), func(s *state) bool {
 		return !IsReady(s.node(node)) || s.machines[node].Silent || s.machines[node].SlowBoot
 	})
-}
-
-func (r *remembered) observeHalts(h *history, e event, fail failFunc) {
-	switch e := e.(type) {
-	case written:
-		old, _ := e.old.(*fettlev1alpha1.RepairPolicy)
-		policy, _ := e.object.(*fettlev1alpha1.RepairPolicy)
-		if isHalted(policy) && !isHalted(old) && r.resumed.Before(h.horizon()) {
-			r.halts[policy.Name] = time.Now()
-		}
-	case requested:
-		if e.Spec.Action == fettlev1alpha1.ActionResume {
-			delete(r.halts, e.Spec.RepairPolicy)
-			r.resumed = time.Now()
-		}
-	case admitted:
-		if at, halted := r.halts[e.policy]; halted && time.Since(at) > lag && !h.continues(e.work) {
-			fail(e.node, "%s was admitted although nobody resumed its halted policy", e.Source)
-		}
-	}
-}
-
-func isHalted(policy *fettlev1alpha1.RepairPolicy) bool {
-	return policy != nil && apimeta.IsStatusConditionTrue(policy.Status.Conditions, fettlev1alpha1.RepairPolicyHalted)
 }

@@ -25,7 +25,7 @@ func (s *state) stillHas(o onset) bool {
 // sharing returns the nodes that surely report the fault of an incident, or nil. It looks at one burst: the latest. Wear is never an
 // incident.
 func (h *history) sharing(fault string) (members []onset) {
-	if fault == WornDisk || h.now().countFault(fault) < minShared || h.now().stormPercent() == 100 {
+	if fault == WornDisk || h.now().countFault(fault) < minShared {
 		return nil
 	}
 	for _, o := range slices.Backward(h.onsets) {

@@ -9,6 +9,8 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	apimeta "k8s.io/apimachinery/pkg/api/meta"
+
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
 )
@@ -72,7 +74,7 @@ func summarize(object client.Object) (node, text string) {
 	case *nodewrightv1alpha1.NodeWright:
 		return "", fmt.Sprintf("NodeWright %s: %s", o.Name, o.Status.Status)
 	case *fettlev1alpha1.RepairPolicy:
-		return "", fmt.Sprintf("RepairPolicy %s: halted=%t", o.Name, isHalted(o))
+		return "", fmt.Sprintf("RepairPolicy %s: halted=%t", o.Name, apimeta.IsStatusConditionTrue(o.Status.Conditions, fettlev1alpha1.RepairPolicyRuleHalted))
 	case *fettlev1alpha1.FleetPolicy:
 		return "", "FleetPolicy: " + o.Status.Verdict
 	}

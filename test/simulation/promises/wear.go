@@ -38,14 +38,12 @@ func number(limit *intstr.IntOrString) int {
 
 // mayHaltRule reports whether a rule has any reason to halt.
 func (h *history) mayHaltRule(policy, rule string) bool {
-	s := h.now()
 	of := work{policy: policy}
-	limits := s.limitsOf(policy)
 	mayBeHarmed := h.repairs.count(of, func(r repair) bool {
 		troubled := h.ever(r.started, func(then *state) bool { return then.nodes[r.node] == nil }) || h.hadOtherFault(r)
 		return r.fault == rule && r.phase == fettlev1alpha1.MaintenanceQuarantined && troubled
 	})
-	return limits.HaltAfterFailures == nil && mayBeHarmed >= harmLimit
+	return mayBeHarmed >= harmLimit
 }
 
 // hadOtherFault reports whether anything but its own fault has troubled the node of a repair since its start.
@@ -56,28 +54,14 @@ func (h *history) hadOtherFault(r repair) bool {
 	})
 }
 
-// isWorn reports whether quarantined nodes alone spend the budget.
-func (s *state) isWorn() bool {
-	quarantined := 0
-	for node := range s.nodes {
-		if s.inQuarantine(node) && s.unavailable(node) && !s.hasWork(node, hasSteps) {
-			quarantined++
-		}
-	}
-	return quarantined >= s.maxUnavailable()
-}
-
-// goesFirstInWornFleet is like goesFirst, but lets up to maxActive urgent repairs run beside each other.
-func (s *state) goesFirstInWornFleet(w work, node string) bool {
-	if !s.goesFirst(w, node) {
-		return false
-	}
+// hasItsTurn is like goesFirst, but on other nodes only the repairs that fill maxActive may delay an urgent repair.
+func (s *state) hasItsTurn(w work, node string) bool {
 	running := 0
 	for _, other := range s.work {
-		if other.open && other.policy != "" {
+		if (other.open || other.ending) && other.policy != "" {
 			running++
 		}
 	}
-	sharesFleet := w.urgentRepair() && w.node != node && running < number(s.limitsOf(w.policy).MaxActive)
-	return !sharesFleet || !s.isWorn() || s.fleetPolicy.Spec.Disruption.TopologyKey != ""
+	fillsSlots := w.policy != "" && running >= number(s.limitsOf(w.policy).MaxActive)
+	return s.goesFirst(w, node) && (w.node == node || fillsSlots)
 }
