@@ -192,7 +192,7 @@ simulate: ## Search for violations of the safety promises with SEEDS=100 fresh s
 		-seeds=$(or $(SEEDS),$(if $(SEED)$(DURATION),0,100)) -duration=$(or $(DURATION),0) $(if $(VERBOSE),-verbose)
 
 .PHONY: simulate-trials
-simulate-trials: ## Check that the simulation notices the removal of each guard and limit. TRIAL=storm runs one.
+simulate-trials: ## Check that the simulation notices the removal of each guard and limit. TRIAL=budget runs one.
 	@go run ./test/simulation/trials $(TRIAL)
 
 .PHONY: soak

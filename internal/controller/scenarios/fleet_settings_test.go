@@ -64,28 +64,31 @@ func (g *gpuFleet) useStoredPolicies() {
 	g.after(time.Minute)
 }
 
-func TestFleetKeepsTheMeaningOfStoredPolicies(t *testing.T) {
+func TestFleetFollowsTheRulesOfRepairWithStoredPolicies(t *testing.T) {
 	t.Parallel()
 	tier.Integration(t)
 	for name, scenario := range map[string]func(*gpuFleet){
-		"a quarantine lets the job run": func(g *gpuFleet) {
+		"a broken node loses its job": func(g *gpuFleet) {
+			g.startJobs(0)
+			g.fail(fatalXid, 0)
+			g.within(time.Hour, g.tickets().are(0), g.evicted().are(0))
+		},
+		"the policy's own selector protects that job": func(g *gpuFleet) {
+			g.patch("repairpolicy/default", "{podNonInterruptLabels: {matchExpressions: [{key: batch.kubernetes.io/job-name, operator: Exists}]}}")
 			g.startJobs(0)
 			g.fail(fatalXid, 0)
 			g.after(time.Hour, g.tickets().are(0), g.evicted().none())
 		},
-		"a reboot for service ignores a freeze": func(g *gpuFleet) {
+		"a reboot for service waits for the end of a freeze": func(g *gpuFleet) {
 			g.freeze(time.Hour)
 			g.failUntilReboot(pendingRemap, 0)
-			g.within(repairTime, g.rebooted().are(0))
+			g.after(55*time.Minute, g.rebooted().none())
+			g.within(time.Hour, g.rebooted().are(0))
 		},
-		"quarantined nodes spend the budget": func(g *gpuFleet) {
+		"quarantined nodes spend no budget, and the pool limits it": func(g *gpuFleet) {
 			g.quarantineFirst(failedFan, fatalXid)
 			g.rollOutDriver("1.0.0")
-			g.after(time.Hour, g.rebooted().exclude(2, 3))
-		},
-		"the budget is a share of all nodes": func(g *gpuFleet) {
-			g.rollOutDriver("1.0.0")
-			g.within(time.Hour, g.rolloutIsComplete(), g.mostDownAtOnce(2))
+			g.within(time.Hour, g.updatedTo("1.0.0").are(2, 3), g.mostDownAtOnce(1))
 		},
 	} {
 		fleetSetup{gpuNodes: 4, cpuNodes: 16}.runAs(t, name, func(g *gpuFleet) {

@@ -17,7 +17,7 @@ var shortScenarios = map[string]string{
 	"Success needs evidence":                   "TestRepairNeedsEvidence",
 	"At most once":                             "TestRecreatedRequestRunsAgainOnlyAfterAnHour",
 	"Failures are remembered":                  "TestHaltForLateFaultsSurvivesTheRecreationOfItsNodeWright",
-	"Progress":                                 "TestBlockedDrainDelaysAnUrgentRepairOnlyForAWhile",
+	"Progress":                                 "TestBlockedDrainDelaysTheUrgentRepairOfItsNodeOnlyForAWhile",
 	"A node is blamed only for its own faults": "TestUnobservedTimeAbortsNoRollout",
 	"Harmful work stops":                       "TestWorkThatKillsNodesHaltsUntilItIsResumed",
 	"A known fault gets no new job":            "TestFailedDiskOrFabricClosesItsNode",

@@ -49,10 +49,10 @@ func TestPolicyThatWasStoredAsHaltedStaysStopped(t *testing.T) {
 
 				tc.event(p)
 				p.assertAfter(time.Hour, p.policyIs(fettlev1alpha1.RepairPolicyRuleHalted, true), p.history("unrepaired"), p.history("failed-1", "Quarantined/*"),
-					p.shows("pod/job", "{.metadata.deletionTimestamp}", ""))
+					p.shows("pod/"+namespace+"/job", "{.metadata.deletionTimestamp}", ""))
 
 				p.apply(resumeOperation, "own")
-				p.awaitState("the repair", p.history("unrepaired", "*"))
+				p.awaitState("the repair", p.history("unrepaired", "*/*"))
 				tc.event(p)
 				p.assertAfter(5*time.Minute, p.policyIs(fettlev1alpha1.RepairPolicyRuleHalted, false))
 			})

@@ -13,7 +13,6 @@ import (
 
 	"github.com/fettle-dev/fettle/internal/decide/breaker"
 	"github.com/fettle-dev/fettle/internal/decide/capacity"
-	"github.com/fettle-dev/fettle/internal/decide/nodemeta"
 	"github.com/fettle-dev/fettle/internal/plugin/fleet"
 )
 
@@ -73,10 +72,7 @@ func nodeFigures(s *fleet.Status, all []corev1.Node) (pods, budget, agents figur
 		if b.Racks != nil {
 			budget.Label += ", in racks"
 		}
-		budget.Note = explainUnavailable(all)
-		if len(b.Pools) > 0 {
-			budget.Note = strings.Join(append(b.DescribePools(), "nodes that their own fault has closed do not count"), "; ")
-		}
+		budget.Note = strings.Join(append(b.DescribePools(), "nodes that their own fault has closed do not count"), "; ")
 		if len(b.Waiting) > 0 {
 			budget.Detail, budget.Mark = budget.Detail+"; waiting: "+strings.Join(b.Waiting, ", "), fleet.Held
 		}
@@ -105,17 +101,6 @@ func explainOutOfService(out int, all []corev1.Node) string {
 		}
 	}
 	return format("%d cordoned or not Ready, %d only tainted", closed, out-closed)
-}
-
-// explainUnavailable states which nodes the disruption budget counts.
-func explainUnavailable(all []corev1.Node) string {
-	const counted = "cordoned, not Ready or updating; "
-	for i := range all {
-		if nodemeta.NeverServed(&all[i]) {
-			return counted + "taints and new nodes do not count"
-		}
-	}
-	return counted + "taints do not count"
 }
 
 // headline names the most important thing about the fleet.

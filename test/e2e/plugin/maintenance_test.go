@@ -139,7 +139,6 @@ spec:
     when: [{check: container-runtime}]
     steps: [{restartUnits: {units: [containerd]}}, {reboot: {}}]
   verify: {soak: 0s, timeout: 3s}
-  limits: {haltAfterFailures: 1}
 `, pool, mode)
 }
 
@@ -171,7 +170,7 @@ func TestOnCallRepair(t *testing.T) {
 	why := c.awaitOutput(t, []string{"why", node}, "Approval")
 	contains(t, c.run(t, "status", "-o", "wide").Stdout, pool+": Approve", "(Approval)")
 	expectCode(t, c.shell(t, commandIn(t, why, "kubectl fettle repairs approve")+" --wait"), 2, "approved", "Quarantined (StepsFailed)")
-	why = c.awaitOutput(t, []string{"why", node, "-o", "wide"}, "State: Quarantined", "until the quarantine is released", "the policy is halted")
+	why = c.awaitOutput(t, []string{"why", node, "-o", "wide"}, "State: Quarantined", "until the quarantine is released")
 	inOrder(t, why.Stdout, "restartUnits: NotVerified", "reboot: NotVerified")
 	c.expectNode(t, f, 0, true, 1)
 	contains(t, c.outputOf(t, "hosts", "-l", "pool="+pool), "Quarantined", "repairpolicy/"+pool)
@@ -190,8 +189,12 @@ func TestOnCallRepair(t *testing.T) {
 	c.awaitOutput(t, []string{"ticket", node, "-o", "json"}, "verify during the quarantine")
 	curable.Store(true)
 	c.apply(t, strings.Replace(repairPolicyOn(pool, "Approve"), "timeout: 3s", "timeout: 10m", 1))
+	const storedHalt = `{"status":{"conditions":[{"type":"Halted","status":"True","reason":"TooManyFailures","message":"1 failed","lastTransitionTime":"2027-01-01T00:00:00Z"}]}}`
+	_, err := c.Kubectl(t.Context(), "patch", "repairpolicy", pool, "--subresource=status", "--type=merge", "--patch="+storedHalt)
+	must.NoError(t, err)
+	c.awaitOutput(t, []string{"repairs", "list"}, "RepairPolicy "+pool+" has a halted rule: 1 failed")
 	must.NoError(t, f.SetCheck(t.Context(), 1, runtimeDown))
-	c.follow(t, c.awaitOutput(t, []string{"why", other, "-o", "wide"}, "rule runtime matches, but the policy is halted"), "kubectl fettle repairs resume")
+	c.follow(t, c.awaitOutput(t, []string{"why", other, "-o", "wide"}, "rule runtime matches, but it is halted"), "kubectl fettle repairs resume")
 	c.awaitOutput(t, []string{"repairs", "list"}, other, "Waiting (Approval)")
 	contains(t, c.outputOf(t, "repairs", "approve", "-l", "pool="+pool, "--wait", "-y"), "Succeeded (Verified)")
 	c.expectNode(t, f, 1, false, 0)
