@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/agnivade/levenshtein"
 	"go.yaml.in/yaml/v3"
 )
 
@@ -146,32 +147,11 @@ func Closest(name string, candidates []string) string {
 		if strings.EqualFold(name, c) {
 			return c
 		}
-		if n := editDistance(strings.ToLower(name), strings.ToLower(c)); n < distance {
+		if n := levenshtein.ComputeDistance(strings.ToLower(name), strings.ToLower(c)); n < distance {
 			best, distance = c, n
 		}
 	}
 	return best
-}
-
-// editDistance returns the Levenshtein distance between a and b.
-func editDistance(a, b string) int {
-	row := make([]int, len(b)+1)
-	for j := range row {
-		row[j] = j
-	}
-	for i := range len(a) {
-		diagonal := row[0]
-		row[0] = i + 1
-		for j := range len(b) {
-			replace := diagonal
-			if a[i] != b[j] {
-				replace++
-			}
-			diagonal = row[j+1]
-			row[j+1] = min(replace, row[j]+1, row[j+1]+1)
-		}
-	}
-	return row[len(b)]
 }
 
 // Unknown returns the error text for a name that is not in known. It suggests a similar name if there is one.

@@ -90,6 +90,8 @@ func TestErrorMessages(t *testing.T) {
 	}{
 		{name: "unknown key with a suggestion", content: "name: a\ncolor: red\n", want: []string{
 			`f.yaml:2: color: unknown key "color"; did you mean "colour"? (allowed: name, every, count, on, colour, dir, dirs, nested)`}},
+		{name: "unknown key with swapped letters", content: "nesetd: a\n", want: []string{
+			`f.yaml:1: nesetd: unknown key "nesetd"; did you mean "nested"? (allowed: name, every, count, on, colour, dir, dirs, nested)`}},
 		{name: "unknown key in the wrong case", content: "NAME: a\n", want: []string{
 			`f.yaml:1: NAME: unknown key "NAME"; did you mean "name"? (allowed: name, every, count, on, colour, dir, dirs, nested)`}},
 		{name: "unknown key without a suggestion", content: "weather: a\n", want: []string{
