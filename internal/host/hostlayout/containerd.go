@@ -1,7 +1,6 @@
 package hostlayout
 
 import (
-	"bytes"
 	"cmp"
 	"fmt"
 	"path"
@@ -11,6 +10,7 @@ import (
 	"github.com/pelletier/go-toml/v2"
 
 	"github.com/fettle-dev/fettle/internal/host/hostfs"
+	"github.com/fettle-dev/fettle/internal/text"
 )
 
 // Containerd holds the settings of containerd that Fettle uses. All paths are absolute.
@@ -123,7 +123,7 @@ func readTOML(host *hostfs.Root, file string, into any) error {
 	if err != nil {
 		return ignoreMissing(err)
 	}
-	if err := toml.Unmarshal(bytes.TrimPrefix(content, []byte("\uFEFF")), into); err != nil {
+	if err := toml.Unmarshal(text.ToUTF8(content), into); err != nil {
 		return fmt.Errorf("parse %s: %w", file, err)
 	}
 	return nil

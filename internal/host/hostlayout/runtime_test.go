@@ -43,6 +43,11 @@ func TestRuntimeDiscovery(t *testing.T) {
 			containerd, "", "/var/lib/containerd", hostlayout.Confirmed,
 		},
 		{
+			"a configuration in UTF-16",
+			files{containerd: "", config: "\xff\xfe" + strings.Join(strings.Split(right, ""), "\x00") + "\x00"}, []string{"containerd"},
+			containerd, "/right", "/var/lib/containerd", hostlayout.Confirmed,
+		},
+		{
 			"containerd's flags, beside a second containerd",
 			files{containerd: "", config: wrong, "/other.toml": "grpc.address = '/run/other.sock'\n" + wrong, "/own.toml": right},
 			[]string{"containerd --config /other.toml", "containerd -c /own.toml --root=/images"},

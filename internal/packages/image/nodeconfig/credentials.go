@@ -14,6 +14,7 @@ import (
 
 	"github.com/fettle-dev/fettle/internal/host/hostlayout"
 	"github.com/fettle-dev/fettle/internal/packages/image"
+	"github.com/fettle-dev/fettle/internal/text"
 )
 
 // Credentials returns what the kubelet would try for a repository: the entries of Docker's config.json, then those of its
@@ -45,7 +46,7 @@ func (n Node) crioCredentials() ([]image.Credentials, error) {
 	if err != nil {
 		return nil, err
 	}
-	credentials, err := image.ReadCredentials(trimBOM(content))
+	credentials, err := image.ReadCredentials(text.ToUTF8(content))
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", file, err)
 	}
@@ -59,7 +60,7 @@ func (n Node) dockerCredentials(kubeletRoot string) (all []image.Credentials, er
 		if errors.Is(err, fs.ErrNotExist) { // the older format is the value of "auths" alone
 			file = path.Join(strings.TrimSuffix(dir, ".docker"), ".dockercfg")
 			content, err = n.Host.ReadFile(file)
-			content = fmt.Appendf(nil, `{"auths": %s}`, trimBOM(content))
+			content = fmt.Appendf(nil, `{"auths": %s}`, text.ToUTF8(content))
 		}
 		if errors.Is(err, fs.ErrNotExist) {
 			continue
@@ -68,7 +69,7 @@ func (n Node) dockerCredentials(kubeletRoot string) (all []image.Credentials, er
 			errs = errors.Join(errs, err)
 			continue
 		}
-		credentials, err := image.ReadCredentials(trimBOM(content))
+		credentials, err := image.ReadCredentials(text.ToUTF8(content))
 		if err != nil {
 			errs = errors.Join(errs, fmt.Errorf("%s: %w", file, err))
 			continue

@@ -13,6 +13,7 @@ import (
 
 	"github.com/fettle-dev/fettle/internal/host/hostlayout"
 	"github.com/fettle-dev/fettle/internal/packages/image"
+	"github.com/fettle-dev/fettle/internal/text"
 )
 
 // crioRegistry is a [[registry]] table; see containers-registries.conf(5). CRI-O's own parser would link its storage library
@@ -55,7 +56,7 @@ func (n Node) Locations(ref name.Reference) ([]image.Location, error) {
 		if err != nil {
 			return nil, err
 		}
-		parsed, err := parseRegistries(file, trimBOM(content))
+		parsed, err := parseRegistries(file, text.ToUTF8(content))
 		if err != nil {
 			return nil, fmt.Errorf("read %s: %w", file, err)
 		}

@@ -19,6 +19,7 @@ import (
 
 	"github.com/fettle-dev/fettle/internal/host/hostlayout"
 	"github.com/fettle-dev/fettle/internal/packages/image"
+	"github.com/fettle-dev/fettle/internal/text"
 )
 
 // Hosts returns the servers that containerd would pull a registry's images from, in its order.
@@ -77,7 +78,7 @@ func (n Node) readHosts(dir string) ([]image.Host, error) {
 		file = dir
 		tables, err = n.dockerCertificates(dir)
 	case err == nil:
-		tables, err = parseHosts(trimBOM(content))
+		tables, err = parseHosts(text.ToUTF8(content))
 	}
 	if err != nil {
 		return nil, fmt.Errorf("read %s: %w", file, err)
@@ -164,12 +165,12 @@ func (n Node) host(dir string, table hostTable) (host image.Host, err error) {
 			return host, err
 		}
 	}
-	for _, text := range slices.Sorted(maps.Keys(table.Rewrite)) {
-		pattern, err := regexp.Compile(text)
+	for _, source := range slices.Sorted(maps.Keys(table.Rewrite)) {
+		pattern, err := regexp.Compile(source)
 		if err != nil {
 			return host, fmt.Errorf("rewrite: %w", err)
 		}
-		host.Rewrites = append(host.Rewrites, image.Rewrite{Pattern: pattern, Replacement: table.Rewrite[text]})
+		host.Rewrites = append(host.Rewrites, image.Rewrite{Pattern: pattern, Replacement: table.Rewrite[source]})
 	}
 	for key, values := range table.Header {
 		host.Header[http.CanonicalHeaderKey(key)] = stringsOf(values)

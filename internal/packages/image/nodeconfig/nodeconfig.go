@@ -6,7 +6,6 @@
 package nodeconfig
 
 import (
-	"bytes"
 	"crypto/x509"
 	"fmt"
 
@@ -15,6 +14,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/host/hostfs"
 	"github.com/fettle-dev/fettle/internal/host/hostlayout"
 	"github.com/fettle-dev/fettle/internal/host/systemd"
+	"github.com/fettle-dev/fettle/internal/text"
 )
 
 // Node implements image.Node for a host.
@@ -82,12 +82,9 @@ func (n Node) readCertificates(file string) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	content = trimBOM(content)
+	content = text.ToUTF8(content)
 	if !x509.NewCertPool().AppendCertsFromPEM(content) {
 		return nil, fmt.Errorf("%s has no PEM certificate; convert a DER file with: openssl x509 -inform der", file)
 	}
 	return content, nil
 }
-
-// trimBOM removes the byte order mark that some editors write.
-func trimBOM(content []byte) []byte { return bytes.TrimPrefix(content, []byte("\uFEFF")) }

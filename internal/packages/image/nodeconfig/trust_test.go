@@ -49,6 +49,8 @@ func TestRegistryWithPrivateCA(t *testing.T) {
 		wantError(t, n.pull(s.address, ""), "/etc/corp.pem has no PEM certificate")
 		n.write(n.CAFile, "\uFEFF"+strings.ReplaceAll(s.ca(), "\n", "\r\n"))
 		must.NoError(t, n.pull(s.address, ""))
+		n.write(n.CAFile, "\xff\xfe"+strings.Join(strings.Split(s.ca(), ""), "\x00")+"\x00") // UTF-16
+		must.NoError(t, n.pull(s.address, ""))
 	})
 }
 
