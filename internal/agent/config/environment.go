@@ -75,10 +75,12 @@ func parseEnvFile(path string, content []byte) EnvFile {
 	}
 	for _, p := range problems {
 		effective[p.Line] = false
+		if p.Line == 0 { // no line can be read
+			f.variables[disabledVariable] = envfile.Variable{Name: disabledVariable, Value: "true"}
+		}
 	}
 	problems = problems[:min(len(problems), maxEnvProblems)]
-	// Without its NUL bytes, UTF-16 is readable too.
-	for i, line := range strings.Split(strings.ReplaceAll(string(content), "\x00", ""), "\n") {
+	for i, line := range strings.Split(string(content), "\n") {
 		if !effective[i+1] && mentionsDisabled.MatchString(line) && !isComment.MatchString(line) && !setsFalse.MatchString(line) {
 			f.variables[disabledVariable] = envfile.Variable{Name: disabledVariable, Value: "true", Line: i + 1}
 			problems = append(problems, envfile.Problem{Line: i + 1, Text: "systemd does not read this line as " + disabledVariable + "; host work counts as disabled until you correct it"})

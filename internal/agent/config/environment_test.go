@@ -56,6 +56,7 @@ func TestEnvFileFailsSafe(t *testing.T) {
 		{content: "export HTTPS_PROXY=s3cret\n", wantErr: `"export"`},
 		{content: "\ufeffFETTLE_WORK_DISABLED=true\n", disabled: true, wantErr: "byte order mark"},
 		{content: "\xff\xfe" + strings.Join(strings.Split("FETTLE_WORK_DISABLED=true\n", ""), "\x00"), disabled: true, wantErr: "UTF-16"},
+		{content: "FETTLE_LOG_LEVEL=debug\n\x00", disabled: true, wantErr: "NUL bytes"},
 		{content: "FETTLE_WORK_DISABLED=true\nA=\xfc\n", disabled: true, wantErr: "the whole file"},
 		{content: "FETTLE_WORK_DISABLED: true\n", disabled: true, wantErr: `no "="`},
 		{content: "A=\"s3cret\nFETTLE_WORK_DISABLED=true\n", disabled: true, wantErr: "not closed"},
