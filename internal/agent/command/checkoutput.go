@@ -68,11 +68,8 @@ func writeTable(w io.Writer, p checkReport, all bool) error {
 		fmt.Fprintf(&rows, "\nRecorded on: %s", oneLine(systemLine(p.hardware.System, false)))
 	}
 	fmt.Fprintf(&rows, "\n%s%s\n", p.summary(), hint)
-	if p.KernelLog != nil && p.KernelLog.NotUnderstood > 0 {
-		fmt.Fprintf(&rows, "%s; their text was still searched for faults\n", describeNotUnderstood(*p.KernelLog))
-	}
-	if s := p.KernelLog; p.hasCutLines() {
-		fmt.Fprintf(&rows, "%d of %d lines cut off (first: line %d), which can hide faults; save whole lines with: journalctl -k > FILE\n", s.CutOff, s.Lines, s.FirstCutOff)
+	if p.logMayHideFault() {
+		fmt.Fprintln(&rows, damageAdvice(*p.KernelLog))
 	}
 	return terminal.Print(w, rows.String())
 }
@@ -103,6 +100,18 @@ func (p checkReport) summary() string {
 	return strings.ToLower(p.Status) + ": " + strings.Join(parts, ", ") + text.Prefixed("; "+health.SilencedPrefix, strings.Join(silenced, ", "))
 }
 
-func describeNotUnderstood(s kmsg.Summary) string {
-	return fmt.Sprintf("%d of %d lines not understood (first: line %d)", s.NotUnderstood, s.Lines, s.FirstNotUnderstood)
+// describeDamage counts the lines of a saved log that may hide a fault.
+func describeDamage(s kmsg.Summary) string {
+	var parts []string
+	if s.NotUnderstood > 0 {
+		parts = append(parts, fmt.Sprintf("%d of %d lines not understood (first: line %d)", s.NotUnderstood, s.Lines, s.FirstNotUnderstood))
+	}
+	if s.CutOff > 0 {
+		parts = append(parts, fmt.Sprintf("%d of %d lines cut off (first: line %d)", s.CutOff, s.Lines, s.FirstCutOff))
+	}
+	return strings.Join(parts, " and ")
+}
+
+func damageAdvice(s kmsg.Summary) string {
+	return describeDamage(s) + ", which can hide faults; " + kmsg.SaveAdvice
 }

@@ -55,11 +55,14 @@ func captureKernelLog(cmd *cobra.Command, file string, host *hostfs.Root, checks
 	if !cmd.Flags().Changed("kernel-log") {
 		return kmsg.CaptureHost(host), checkReport{}, nil
 	}
-	saved, _, err := readKernelLog(cmd, file, recording.ReadLog)
+	saved, name, err := readKernelLog(cmd, file, recording.ReadLog)
 	if err != nil {
 		return kmsg.Capture{}, checkReport{}, err
 	}
 	defer saved.Close()
+	if saved.MayHideFault() { // the recording would replay as healthy
+		return kmsg.Capture{}, checkReport{}, fmt.Errorf("%s cannot be recorded: %s", name, damageAdvice(saved.Summary))
+	}
 	return saved.Capture(), runOnSavedLog(cmd.Context(), saved, checks, log), nil
 }
 

@@ -22,10 +22,7 @@ func compareWithLog(ofLog, recorded checkReport, own *fettlev1alpha1.HostHardwar
 		want := ofLog.Checks[at]
 		difference := fmt.Sprintf("%s is %s (%s) for the log alone, but %s with the devices and mounts of this host", want.Name, want.Verdict, want.Reason, got.Verdict)
 		applies := got.Verdict != string(health.NotApplicable)
-		switch {
-		case applies && ofLog.KernelLog.NotUnderstood > 0:
-			return nil, fmt.Errorf("the fault in the log cannot be recorded, with %s; pass the unchanged output of journalctl -k, and record on the node that wrote it", describeNotUnderstood(*ofLog.KernelLog))
-		case !applies || !mayHaveWritten(ofLog.KernelLog.Hosts, recorded.Node, own):
+		if !applies || !mayHaveWritten(ofLog.KernelLog.Hosts, recorded.Node, own) {
 			return nil, fmt.Errorf("%s; record on the node that wrote the log, or share the log itself", difference)
 		}
 		warnings = append(warnings, difference)

@@ -49,7 +49,7 @@ func TestRecordingNeverSilentlyLosesTheFaultOfALog(t *testing.T) {
 }
 
 func TestOversizedLogIsRejectedBeforeItIsRecorded(t *testing.T) {
-	unread := writeLog(t, nil, "") // reading it would find that it is not text
+	unread := writeLog(t, nil, "") // reading it would find no kernel message
 	if err := os.Truncate(unread, recording.MaxSize+1); err != nil {
 		t.Fatal(err)
 	}

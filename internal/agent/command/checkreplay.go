@@ -34,7 +34,7 @@ func replayKernelLog(cmd *cobra.Command, file string, configured []config.Check,
 	defer saved.Close()
 	report := runOnSavedLog(cmd.Context(), saved, configured, log)
 	if saved.Unrecognised && !slices.ContainsFunc(report.Checks, func(c reportCheck) bool { return c.Reason != health.ReasonOK }) {
-		return checkReport{}, fmt.Errorf("%s: no line looks like a kernel message or matches a check (%s); pass the output of dmesg or journalctl -k, with timestamps", name, describeNotUnderstood(saved.Summary))
+		return checkReport{}, fmt.Errorf("%s: no line looks like a kernel message or matches a check: %s; %s", name, describeDamage(saved.Summary), kmsg.SaveAdvice)
 	}
 	return report, nil
 }

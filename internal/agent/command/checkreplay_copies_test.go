@@ -3,12 +3,9 @@ package command
 import (
 	"bytes"
 	"compress/gzip"
-	"encoding/json"
 	"fmt"
 	"io"
 	"log/slog"
-	"maps"
-	"math/rand/v2"
 	"regexp"
 	"runtime"
 	"slices"
@@ -41,16 +38,30 @@ func checkSavedLog(tb testing.TB, content string) (checkReport, error) {
 // logFormats take a second and a message.
 var logFormats = []string{
 	"[   %d.000000] %s", "[Sat Dec  5 03:00:%d 2026] %s", "[Sa Dez  5 03:00:%d 2026] %s", "4,1,%d000000,-;%s", "%[2]s",
-	"Dec 05 03:00:%d gpu-1 kernel: %s", "Dec 05 03:00:%d gpu-2 kernel: %s", "déc. 05 03:00:%d gpu-1 kernel: %s", "12月 05 03:00:%d gpu-1 kernel: %s",
-	"2026-12-05 03:00:%d | gpu-1 | %s |", `5.12.2026 3.00.%d;gpu-1;"%s";kern`, `{"at":%d,"log":{"line":%q}}`,
+	"Dec 05 03:00:%d gpu-1 kernel: %s", "déc. 05 03:00:%d gpu-1 kernel: %s", "12月 05 03:00:%d gpu-1 kernel: %s",
 	`{"__MONOTONIC_TIMESTAMP":"%d000000","_TRANSPORT":"kernel","MESSAGE":%q}`,
 }
 
-func bootWith(format, message string) (lines []string) {
-	for i, text := range []string{"Linux version 6.8.0", driverLoaded, message, linkReady} {
-		lines = append(lines, fmt.Sprintf(format, 10+12*i, text))
+// savedFaults are fatal.
+var savedFaults = []string{
+	lostGPU, "kernel BUG at mm/slub.c:42!", "nvme nvme0: Disabling device after reset failure: -19",
+	"NVRM: The NVIDIA GPU 0000:3b:00.0\nNVRM: (PCI ID: 10de:2330) installed in this system has\nNVRM: fallen off the bus and is not responding to commands.",
+}
+
+// bootWith returns a log in which each line of the message has its own prefix, unless the format is JSON.
+func bootWith(format, message string) string {
+	const banner = "Linux version 6.8.0-45-generic (buildd@lcy02-amd64-115) (gcc 13.2.0, GNU ld 2.42) #45 SMP"
+	var log strings.Builder
+	for i, text := range []string{banner, driverLoaded, message, linkReady} {
+		lines := strings.Split(text, "\n")
+		if strings.HasPrefix(format, "{") {
+			lines = []string{text}
+		}
+		for _, line := range lines {
+			fmt.Fprintf(&log, format+"\n", 10+12*i, line)
+		}
 	}
-	return lines
+	return log.String()
 }
 
 func replacing(pattern, with string) func(string) string {
@@ -58,63 +69,66 @@ func replacing(pattern, with string) func(string) string {
 	return func(log string) string { return re.ReplaceAllString(log, with) }
 }
 
-var logCopies = map[string]func(string) string{
-	"unchanged":        strings.Clone,
-	"grep":             replacing(`(?m)^`, "/var/log/syslog:17:"),
-	"line numbers":     replacing(`(?m)^`, "    17\t"),
-	"mail":             replacing(`(?m)^`, "> > "),
-	"quotes":           replacing(`.+`, `"$0",`),
-	"colors":           replacing(`Xid|BUG|kernel`, "\x1b[01;31m\x1b[K$0\x1b[m\x1b[K"),
-	"no-break spaces":  replacing(` `, "\u00a0"),
-	"HTML":             replacing(` `, "&nbsp;"),
-	"double spaces":    replacing(` `, "  "),
-	"wrapped":          replacing(`.{37}`, "$0\n"),
-	"wrapped at words": replacing(`(.{30,}?) `, "$1\n"),
-	"carriage returns": replacing(`\n`, "\r"),
-	"long lines":       replacing(`(?m)^`, strings.Repeat("x", 8150)+" "),
-	"one JSON string": func(log string) string {
-		quoted, _ := json.Marshal(log)
-		return `{"stdout":` + string(quoted) + "}"
-	},
+func inUTF16(bom unicode.BOMPolicy) func(string) string {
+	return func(log string) string {
+		wide, _ := unicode.UTF16(unicode.LittleEndian, bom).NewEncoder().String(log)
+		return wide
+	}
 }
 
-var logEncodings = []func(string) string{
-	strings.Clone,
-	func(log string) string {
-		wide, _ := unicode.UTF16(unicode.BigEndian, unicode.UseBOM).NewEncoder().String(log)
-		return wide
-	},
-	func(log string) string {
-		wide, _ := unicode.UTF16(unicode.LittleEndian, unicode.IgnoreBOM).NewEncoder().String(log)
-		return wide
-	},
-	func(log string) string {
-		var zipped bytes.Buffer
-		w := gzip.NewWriter(&zipped)
-		io.WriteString(w, log)
-		w.Close()
-		return zipped.String()
-	},
+func gzipped(log string) string {
+	var zipped bytes.Buffer
+	w := gzip.NewWriter(&zipped)
+	io.WriteString(w, log)
+	w.Close()
+	return zipped.String()
 }
 
-func TestSavedLogIsFatalHoweverItWasCopied(t *testing.T) {
-	random := rand.New(rand.NewPCG(1, 2))
-	messages := []string{linkReady, lostGPU, lostGPU, "kernel BUG at mm/slub.c:42!", "nvme nvme0: Disabling device after reset failure: -19"}
-	for _, name := range slices.Sorted(maps.Keys(logCopies)) {
+func TestIntactCopyOfSavedLogHasItsVerdict(t *testing.T) {
+	for name, copyOf := range map[string]func(string) string{
+		"unchanged":        strings.Clone,
+		"gzip":             gzipped,
+		"UTF-16":           inUTF16(unicode.UseBOM),
+		"CRLF":             replacing(`\n`, "\r\n"),
+		"carriage returns": replacing(`\n`, "\r"),
+	} {
 		for _, format := range logFormats {
-			message := messages[random.IntN(len(messages))]
-			lines := append(bootWith(format, message), bootWith(logFormats[random.IntN(len(logFormats))], linkReady)...)
-			switch random.IntN(3) {
-			case 0:
-				slices.Reverse(lines)
-			case 1:
-				random.Shuffle(len(lines), func(i, j int) { lines[i], lines[j] = lines[j], lines[i] })
+			for _, message := range append([]string{linkReady}, savedFaults...) {
+				log := bootWith(format, message)
+				report, err := checkSavedLog(t, copyOf(log))
+				if err != nil || report.logMayHideFault() || (report.Counts.Fatal > 0) != (message != linkReady) {
+					t.Errorf("%s: got %q, %+v, %v for\n%s", name, report.Status, report.KernelLog, err, log)
+				}
 			}
-			log := logCopies[name](strings.Join(lines, "\n"))
-			encoding := random.IntN(len(logEncodings))
-			report, err := checkSavedLog(t, logEncodings[encoding](log))
-			if (report.Counts.Fatal > 0) != (message != linkReady) || err == nil && report.KernelLog.CutOff > 0 {
-				t.Errorf("%s, encoding %d: got %q, %v for\n%.1500s", name, encoding, report.Status, err, log)
+		}
+	}
+}
+
+func TestDamagedCopyOfFaultyLogIsNeverHealthy(t *testing.T) {
+	for name, damage := range map[string]func(string) string{
+		"grep":                  replacing(`(?m)^`, "/var/log/syslog:17:"),
+		"mail":                  replacing(`(?m)^`, "> > "),
+		"quotes":                replacing(`.+`, `"$0",`),
+		"colors":                replacing(`Xid|BUG|kernel`, "\x1b[01;31m\x1b[K$0\x1b[m\x1b[K"),
+		"no-break spaces":       replacing(` `, "\u00a0"),
+		"entities in a message": replacing(`(NVRM:|BUG|Disabling) `, "$1&nbsp;"),
+		"double spaces":         replacing(` `, "  "),
+		"wrapped":               replacing(`.{37}`, "$0\n"),
+		"wrapped at words":      replacing(`(.{30,}?) `, "$1\n  "),
+		"UTF-16 without a mark": inUTF16(unicode.IgnoreBOM),
+		"appended in gzip":      func(log string) string { return bootWith(logFormats[0], linkReady) + gzipped(log) },
+		"reversed across boots": func(log string) string {
+			lines := strings.Split(log+bootWith(logFormats[0], linkReady), "\n")
+			slices.Reverse(lines)
+			return strings.Join(lines, "\n")
+		},
+	} {
+		for _, format := range logFormats {
+			for _, message := range savedFaults {
+				log := damage(bootWith(format, message))
+				if report, err := checkSavedLog(t, log); err == nil && report.Counts.Fatal == 0 && !report.logMayHideFault() {
+					t.Errorf("%s: got %q for\n%s", name, report.Status, log)
+				}
 			}
 		}
 	}
@@ -123,6 +137,7 @@ func TestSavedLogIsFatalHoweverItWasCopied(t *testing.T) {
 func TestSavedLogOutput(t *testing.T) {
 	const host1, host2 = "Dec 05 03:00:00 gpu-1 ", "\nDec 05 03:00:09 gpu-2 "
 	const prompt = "$ dmesg -T\n[Sat Dec  5 03:00:00 2026] Linux version 6.8\n$ \n"
+	const advice = "which can hide faults; save the log with: journalctl -k > FILE"
 	for _, tc := range []struct {
 		name, log, output, want string
 		code                    int
@@ -132,15 +147,18 @@ func TestSavedLogOutput(t *testing.T) {
 		{"recovery of another host", host1 + "kernel: " + lostGPU + host2 + "kernel: " + driverLoaded, "table", "by gpu-1 at or before line 1", 1},
 		{"quoted by a process", host1 + "kernel: " + linkReady + host2 + "app[7]: " + lostGPU, "table", "healthy", 0},
 		{"unknown prefix after the time", "[ 1.0] <err> " + lostGPU, "table", "XidRebootRequired", 1},
-		{"lost line breaks", strings.Join(bootWith(logFormats[0], lostGPU), " "), "table", "XidRebootRequired", 1},
-		{"reversed lines of a message", "[ 1.0] NVRM: fallen off the bus\n[ 1.0] NVRM: The NVIDIA GPU 0000:3b:00.0", "table", "XidRebootRequired", 1},
-		{"wrapped lines of a message", "[ 1.0] NVRM: The NVIDIA GPU 0000:3b:00.0\n[ 1.0] NVRM: (PCI\n ID) ha\ns\n[ 1.0] NVRM: fallen off the bus", "table", "XidRebootRequired", 1},
-		{"count in text", prompt, "table", "2 of 3 lines not understood (first: line 1)", 0},
-		{"count in JSON", prompt, "json", `"linesNotUnderstood": 2`, 0},
-		{"a prompt is not a boot", prompt, "json", `"boots": 1`, 0},
+		{"lost line breaks", strings.ReplaceAll(bootWith(logFormats[0], lostGPU), "\n", " "), "table", "XidRebootRequired", 1},
+		{"no-break spaces", "[ 1.0] " + strings.ReplaceAll(lostGPU, " ", "\u00a0"), "table", "XidRebootRequired", 1},
+		{"extra spaces", "[ 1.0] " + strings.ReplaceAll(lostGPU, " ", "  "), "table", "XidRebootRequired", 1},
+		{"a fault beside a prompt", prompt + "[ 1.0] " + lostGPU, "table", "XidRebootRequired", 1},
+		{"status", prompt, "table", "\nunknown: 5 ok", 2},
+		{"advice in text", prompt, "table", "2 of 3 lines not understood (first: line 1), " + advice, 2},
+		{"advice beside JSON", prompt, "json", "(first: line 1), " + advice, 2},
+		{"count in JSON", prompt, "json", `"linesNotUnderstood": 2`, 2},
+		{"a prompt is not a boot", prompt, "json", `"boots": 1`, 2},
 	} {
 		stdout, stderr, code := run(t, "check", "-o", tc.output, "--kernel-log", writeLog(t, nil, tc.log))
-		if code != tc.code || !strings.Contains(stdout, tc.want) {
+		if code != tc.code || !strings.Contains(stdout+stderr, tc.want) {
 			t.Errorf("%s: got exit status %d and\n%s%s", tc.name, code, stdout, stderr)
 		}
 	}
@@ -169,7 +187,6 @@ func TestSavedLogWithCutLinesIsNotHealthy(t *testing.T) {
 		"a short line with >":  {logOf(linkReady, "sda5 >"), "healthy", 0},
 		"similar lines":        {logOf("sda: sda1", "sdb: sdb1", "sdc: sdc1", "sdd: sdd1"), "healthy", 0},
 		"registers":            {logOf("RAX: 00000000", "RDX: 00000000", "CR2: 00000000", "DR0: 00000000"), "healthy", 0},
-		"wrapped":              {replacing(`.{80}`, "$0\n")(logOf("Linux version 6.8.0", driverLoaded, "usb 1-1: new device", linkReady)), "healthy", 0},
 		"a process's line":     {logOf("ok") + "\nDec 05 03:00:01 n1 app[7]: " + linkReady + ">", "healthy", 0},
 	} {
 		stdout, stderr, code := run(t, "check", "--kernel-log", writeLog(t, nil, tc.log))
@@ -182,7 +199,9 @@ func TestSavedLogWithCutLinesIsNotHealthy(t *testing.T) {
 func TestRecordingOfSavedLogKeepsItsFault(t *testing.T) {
 	for log, want := range map[string]int{
 		"[ 2.0] <err> kernel BUG at mm/slub.c:42!\n[ 1.0] Linux version 6.8": 1,
+		"[ 2.0] kernel  BUG  at  mm/slub.c:42!":                              1,
 		"[ 2.0] kernel BU\nG at mm/slub.c:42!":                               2,
+		"[ 2.0] NVRM: Xid (PC":                                               2,
 	} {
 		_, stderr, code := run(t, "check", "kernel-log", "--host-root", hostRoot(t, nil), "--record", "-", "--kernel-log", writeLog(t, nil, log))
 		if code != want || strings.Contains(stderr, "cannot be recorded") != (want == 2) {

@@ -27,19 +27,16 @@ type cutDetector struct {
 	sources []string
 	// xids are the Xid messages that end before their code does.
 	xids lineSet
-	// last is the latest line. The next line shows whether it was only wrapped.
-	last measuredLine
 }
 
-type measuredLine struct {
-	number, width int
-	message       string
-}
-
-// lineSet counts lines, and keeps the number of the first.
-type lineSet struct{ count, first int }
+// lineSet counts lines that are added in order, and keeps the numbers of the first and the last.
+type lineSet struct{ count, first, last int }
 
 func (s *lineSet) add(number int) {
+	if number == s.last {
+		return
+	}
+	s.last = number
 	if s.count++; s.count == 1 {
 		s.first = number
 	}
@@ -47,11 +44,6 @@ func (s *lineSet) add(number int) {
 
 // observe takes each line of text, and its parsed form.
 func (d *cutDetector) observe(number int, text string, l textLine) {
-	if !l.timed && !l.understood() {
-		d.last = measuredLine{}
-		return
-	}
-	d.finishLine()
 	width := utf8.RuneCountInString(strings.TrimRight(text, " "))
 	if width > d.widest {
 		d.widest = width
@@ -61,37 +53,33 @@ func (d *cutDetector) observe(number int, text string, l textLine) {
 	if l.fromProcess {
 		return
 	}
-	d.last = measuredLine{number: number, width: width, message: strings.TrimSpace(l.text)}
-	if isScreenWidth(width) && hasCutMark(d.last.message) {
-		d.marked[width].add(number)
+	message := strings.TrimSpace(l.text)
+	if strings.Contains(message, "NVRM: X") && textFormats().cutXid.MatchString(message) {
+		d.xids.add(number)
 	}
-}
-
-// finishLine counts the latest line, which no other line continues.
-func (d *cutDetector) finishLine() {
-	l := d.last
-	d.last = measuredLine{}
-	if strings.Contains(l.message, "NVRM: X") && textFormats().cutXid.MatchString(l.message) {
-		d.xids.add(l.number)
-	}
-	if l.width != d.widest || !isScreenWidth(l.width) {
+	if !isScreenWidth(width) {
 		return
 	}
-	d.full.add(l.number)
-	source := l.message
+	if hasCutMark(message) {
+		d.marked[width].add(number)
+	}
+	if width != d.widest {
+		return
+	}
+	d.full.add(number)
+	source := message
 	if end := strings.IndexFunc(source, func(r rune) bool { return !unicode.IsLetter(r) }); end >= 0 {
 		source = source[:end]
 	}
 	source = source[:min(len(source), 2)] // the rest may name a device, as in sda and sdb
 	isRegister := textFormats().register.MatchString
-	if len(d.sources) < minSources && !slices.Contains(d.sources, source) && !isRegister(l.message) {
+	if len(d.sources) < minSources && !slices.Contains(d.sources, source) && !isRegister(message) {
 		d.sources = append(d.sources, source)
 	}
 }
 
 // result returns the largest set of lines that were cut in one way.
 func (d *cutDetector) result() lineSet {
-	d.finishLine()
 	found := []lineSet{d.xids}
 	for width, marked := range d.marked {
 		if width == d.widest || marked.count >= minMarked {

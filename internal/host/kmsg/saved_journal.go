@@ -28,7 +28,8 @@ func (p *savedParser) parseJournalLine(text string, rest []byte) (used int, ok b
 		header = textFormats().verbose.FindStringSubmatch(text)
 	}
 	j := &p.journal
-	if header != nil || strings.HasPrefix(text, "__CURSOR=") {
+	isCursor := strings.HasPrefix(text, "__CURSOR=") && !strings.Contains(text, " ")
+	if header != nil || isCursor {
 		p.flushJournal()
 		j.fields = map[string]string{}
 		if j.verbose = header != nil; j.verbose {
@@ -87,16 +88,17 @@ func (p *savedParser) addJournalEntry(field func(name string) string, wall time.
 
 // addStructured adds an entry that had its message in a field.
 func (p *savedParser) addStructured(e entry) {
-	p.flushText()
+	p.flushPending()
 	lines := strings.Split(e.text, "\n")
 	for i, raw := range lines {
-		if text, err := cleanLine(raw); err == nil {
-			lines[i] = text
-		}
+		lines[i] = cleanLine(raw)
 	}
 	e.text = strings.Join(lines, "\n")
 	e.number = p.number
-	p.add(e)
-	p.pieces = append(p.pieces, e.text)
-	p.piecesSince = p.end
+	p.anyPrefix = true
+	if embedsPrefix(e.text) {
+		e.marks |= markLoose
+		p.damaged.add(e.number)
+	}
+	p.addMessage(e)
 }
