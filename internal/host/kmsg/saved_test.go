@@ -146,6 +146,7 @@ func TestReadSavedCountsLinesThatItDoesNotUnderstand(t *testing.T) {
 		"a tag":                               {"[ 1.0] one<br>\n", 1, 1},
 		"damage of two kinds":                 {"[ 1.0] one&amp;\ntwo&amp;\nthree\n", 3, 1},
 		"a lost line break":                   {"[ 1.000000] one [ 2.000000] two\n", 1, 1},
+		"a line too long for a kernel":        {"<4>" + strings.Repeat("one ", maxRecord), 1, 1},
 		"a lost line break in /dev/kmsg":      {"6,1,1,-;one 6,2,2,-;two\n", 1, 1},
 		"a lost line break with ISO times":    {"2025-03-04T10:00:10,000000+01:00 one 2025-03-04T10:00:11,000000+01:00 two\n", 1, 1},
 		"lost line breaks in an export":       {"__CURSOR=a MESSAGE=one\n", 1, 1},
