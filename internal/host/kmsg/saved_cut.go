@@ -54,7 +54,9 @@ func (d *cutDetector) observe(number int, text string, l textLine) {
 		return
 	}
 	message := strings.TrimSpace(l.text)
-	if strings.Contains(message, "NVRM: X") && textFormats().cutXid.MatchString(message) {
+	_, xid, isXid := strings.Cut(message, "NVRM: X")
+	codeIsWhole := strings.Contains(xid, ",")
+	if isXid && !codeIsWhole && textFormats().cutXid.MatchString(message) {
 		d.xids.add(number)
 	}
 	if !isScreenWidth(width) {
