@@ -11,7 +11,6 @@ import (
 	"k8s.io/client-go/discovery"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
-	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/controller/metrics"
 	"github.com/fettle-dev/fettle/internal/controller/node"
@@ -128,18 +127,4 @@ func (s *setup) ServesNodeWrights(ctx context.Context) (bool, error) {
 		return slices.ContainsFunc(list.APIResources, func(r metav1.APIResource) bool { return r.Name == resource })
 	}
 	return has("nodewrights") && has("deploymentpolicies"), nil
-}
-
-// ServesMaintenances reports whether the controller can read Maintenances and RepairPolicies. After an upgrade of only its image,
-// their CRDs and the permissions are missing.
-func (s *setup) ServesMaintenances(ctx context.Context) (bool, error) {
-	for _, list := range []client.ObjectList{&fettlev1alpha1.MaintenanceList{}, &fettlev1alpha1.RepairPolicyList{}} {
-		switch err := s.mgr.GetAPIReader().List(ctx, list, client.Limit(1)); {
-		case apierrors.IsNotFound(err), apierrors.IsForbidden(err):
-			return false, nil
-		case err != nil:
-			return false, fmt.Errorf("list %T: %w", list, err)
-		}
-	}
-	return true, nil
 }

@@ -170,7 +170,7 @@ func (s *setup) checkCRDs(context.Context) error {
 	}
 	for version, resources := range map[schema.GroupVersion][]string{
 		readinessv1alpha1.GroupVersion: {"nodereadinessrules"},
-		fettlev1alpha1.GroupVersion:    {"hosts", "hostworks", "operations", "fleetpolicies"},
+		fettlev1alpha1.GroupVersion:    {"hosts", "hostworks", "operations", "fleetpolicies", "maintenances", "repairpolicies", "silences"},
 	} {
 		list, err := known.ServerResourcesForGroupVersion(version.String())
 		if err != nil && !apierrors.IsNotFound(err) {
@@ -223,7 +223,7 @@ func (s *setup) addComponents(ctx context.Context) error {
 		Status: status, Events: queue, Metrics: s.metrics, Log: s.o.Log.WithName("nodes"),
 		Work: node.NodeWrightMetadata{Settings: s.o.nodeMetaSettings()},
 	}
-	n.SilencedFaults = &silencewatch.Watch{Cache: caches, Client: c, Live: n.Live, Enqueue: n.Enqueue, Log: s.o.Log.WithName("silences")}
+	n.SilencedFaults = &silencewatch.Watch{Cache: caches, Client: c, Enqueue: n.Enqueue, Log: s.o.Log.WithName("silences")}
 	observations.Health = n.HealthOf
 	if err := s.watchObjects(ctx, n); err != nil {
 		return err

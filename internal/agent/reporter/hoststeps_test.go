@@ -20,8 +20,6 @@ type watchedHost struct {
 	status        fettlev1alpha1.HostStatus
 	version       int
 	dropResponses bool // writes succeed but their responses are lost
-	// schema, if set, rejects or prunes a status.
-	schema func(*fettlev1alpha1.HostStatus) error
 }
 
 func (s *watchedHost) ApplyHostStatus(_ context.Context, _ string, body []byte, _ kubeclient.ApplyOptions) (string, error) {
@@ -32,11 +30,6 @@ func (s *watchedHost) ApplyHostStatus(_ context.Context, _ string, body []byte, 
 		return "", err
 	}
 	s.hosts++
-	if s.schema != nil {
-		if err := s.schema(&applied.Status); err != nil {
-			return "", err
-		}
-	}
 	s.store(applied.Status)
 	if s.dropResponses {
 		return "", context.DeadlineExceeded

@@ -1,14 +1,11 @@
 package reporter
 
 import (
-	"errors"
 	"fmt"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
-	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/health"
 )
 
@@ -38,31 +35,4 @@ func TestChecksShareTheSpaceForKernelLogs(t *testing.T) {
 			t.Errorf("%d checks have %d bytes", checks, total)
 		}
 	}
-}
-
-func TestCRDWithoutKernelLogGetsTheRest(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		s := runHealthyReporter(t, fettlev1alpha1.HostStatus{})
-		s.advance(time.Minute, func() {
-			s.schema = func(status *fettlev1alpha1.HostStatus) error {
-				if body, _ := hostBody("n", *status); strings.Contains(string(body), "kernelLog") || strings.Contains(string(body), "location") || strings.Contains(string(body), "gpuDriver") {
-					return errors.New("field not declared in schema")
-				}
-				return nil
-			}
-		})
-		s.reporter.SetHardware(&fettlev1alpha1.HostHardware{GPUDriver: "550.54.15", Location: fettlev1alpha1.HostLocation{Tray: "0"}})
-		s.reporter.SetReport(reportWithLongLogs(1))
-		s.advance(10*time.Second, func() {
-			if s.status.Hardware == nil || len(s.status.Health.Checks) != 1 {
-				t.Errorf("with the older CRD: %+v", s.status)
-			}
-			s.schema = nil
-		})
-		s.advance(maxOldCRDInterval, func() {
-			if s.status.Hardware.GPUDriver == "" || s.status.Health.Checks[0].KernelLog == nil {
-				t.Errorf("after its upgrade: %+v", s.status)
-			}
-		})
-	})
 }

@@ -21,7 +21,6 @@ import (
 )
 
 const (
-	// retryInterval also applies while the CRD or the permission is missing, as after an upgrade of only the image.
 	retryInterval = 5 * time.Second
 	pruneInterval = time.Hour
 )
@@ -30,7 +29,6 @@ const (
 type Watch struct {
 	Cache  cache.Cache
 	Client client.Client
-	Live   client.Reader
 	// Enqueue is called for each node whose silences may have changed.
 	Enqueue func(node string)
 	Log     logr.Logger
@@ -75,7 +73,7 @@ func (w *Watch) retry(ctx context.Context, try func() error) bool {
 			return true
 		}
 		if first && ctx.Err() == nil {
-			w.Log.Info("cannot read Silences, retrying; they need deploy/crds and deploy/controller", "error", err.Error())
+			w.Log.Error(err, "cannot read Silences, retrying")
 		}
 		if !backoff.Sleep(ctx, retryInterval) {
 			return false
@@ -91,9 +89,6 @@ func notify(changed chan<- struct{}) {
 }
 
 func (w *Watch) subscribe(ctx context.Context, changed chan<- struct{}) error {
-	if err := w.Live.List(ctx, &fettlev1alpha1.SilenceList{}, client.Limit(1)); err != nil {
-		return fmt.Errorf("list Silences: %w", err)
-	}
 	informer, err := w.Cache.GetInformer(ctx, &fettlev1alpha1.Silence{})
 	if err != nil {
 		return fmt.Errorf("watch Silences: %w", err)

@@ -1,5 +1,5 @@
 // Package work runs rollouts and Maintenances with the same admission, drain, cordon and health gate. NodeWrights and
-// Maintenances are its two sources of work, and each works without the other.
+// Maintenances are its two sources of work. The CRDs of NodeWrights are optional.
 //
 // This package has the watches and the start-up. The scheduler decides which nodes to admit, the executor reconciles each
 // node, and the ledger holds the state that those two share.
@@ -9,6 +9,7 @@ import (
 	"context"
 	"fmt"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/go-logr/logr"
@@ -37,12 +38,10 @@ import (
 // crdPollInterval is the time between checks for missing CRDs.
 const crdPollInterval = 5 * time.Second
 
-// Discovery reports which sources of work are installed.
+// Discovery reports whether the optional CRDs are installed.
 type Discovery interface {
 	// ServesNodeWrights reports whether the API server serves the NodeWright kinds.
 	ServesNodeWrights(context.Context) (bool, error)
-	// ServesMaintenances reports whether it serves Maintenances and RepairPolicies, and lets the controller read them.
-	ServesMaintenances(context.Context) (bool, error)
 }
 
 // Options configures a Controller. All fields but PullSecret and Skipper are required.
@@ -77,7 +76,6 @@ type Options struct {
 // Controller runs rollouts and Maintenances. Create it with New.
 type Controller struct {
 	o         Options
-	sources   env.Sources
 	triggers  *env.Triggers
 	ledger    *ledger.Ledger
 	hostWorks *ledger.HostWorks
@@ -89,6 +87,9 @@ type Controller struct {
 	nodeWrights *nodewrights.Manager
 	status      *nodewrights.Status
 	policies    *repairpolicy.Manager
+
+	// nodeWrightsKnown is true once the CRDs of NodeWrights are installed and their objects are cached.
+	nodeWrightsKnown atomic.Bool
 }
 
 // New returns a Controller. It does nothing until Start is called.
@@ -110,7 +111,7 @@ func New(o Options) *Controller {
 	})
 	c.scheduler = scheduler.New(scheduler.Options{
 		API: o.API, Settings: o.Settings, Log: o.Log,
-		Ledger: c.ledger, HostWorks: c.hostWorks, Triggers: c.triggers, Sources: &c.sources, Leadership: leadership,
+		Ledger: c.ledger, HostWorks: c.hostWorks, Triggers: c.triggers, NodeWrightsKnown: &c.nodeWrightsKnown, Leadership: leadership,
 		Nodes: o.Nodes, Agents: o.Agents, Gate: o.Gate, Host: c.storedHost, Leases: o.Leases, WakeWaiting: c.executor.WakeWaiting,
 		NodeWrights: c.nodeWrights, Status: c.status, Policies: c.policies, Jobs: &jobs.Watcher{Client: o.Pods, Namespace: o.Namespace, Wake: c.triggers.Wake}, Busy: c.Busy,
 	})
@@ -125,7 +126,7 @@ func (c *Controller) Start(ctx context.Context) error {
 	var running sync.WaitGroup
 	defer running.Wait()
 	defer c.triggers.Queue.ShutDown()
-	if !c.waitForSources(ctx, func() bool { return c.sources.NodeWrights.Load() || c.sources.Maintenances.Load() }) {
+	if !c.startSources(ctx) {
 		return nil
 	}
 	if err := c.registerHandlers(ctx); err != nil {
@@ -147,9 +148,7 @@ func (c *Controller) Start(ctx context.Context) error {
 		return nil
 	}
 	c.triggers.InvalidateSnapshot()
-	running.Go(func() {
-		c.waitForSources(ctx, func() bool { return c.sources.NodeWrights.Load() && c.sources.Maintenances.Load() })
-	})
+	running.Go(func() { c.waitForNodeWrights(ctx) })
 	running.Go(func() { c.status.Run(ctx) })
 	running.Go(func() { c.scheduler.Run(ctx, nodes) })
 	running.Go(func() { c.executor.Run(ctx) })

@@ -13,45 +13,27 @@ import (
 	"github.com/fettle-dev/fettle/internal/controller/writecache"
 )
 
-// waitForSources starts each source as soon as its CRDs are installed, until enough reports true. It returns false if the context is
-// cancelled first. Each round knows the state of both sources, so that neither starts work without the other's share of the budget.
-func (c *Controller) waitForSources(ctx context.Context, enough func() bool) bool {
-	for logged := false; !enough(); logged = true {
-		if logged && !backoff.Sleep(ctx, crdPollInterval) || !c.retry(ctx, func() error { return c.startSources(ctx) }) {
-			return false
-		}
-		if !logged && !c.sources.NodeWrights.Load() {
-			c.o.Log.Info("NodeWright CRDs not installed; apply deploy/nodewright to enable rollouts")
-		}
-		if !logged && !c.sources.Maintenances.Load() {
-			c.o.Log.Info("Maintenance CRDs or permissions not installed; apply deploy/crds and deploy/controller to enable repair")
-		}
-	}
-	return true
+// startSources starts the sources of work together, so that neither starts work without the other's share of the budget. It
+// returns false if the context is cancelled first.
+func (c *Controller) startSources(ctx context.Context) bool {
+	return c.retry(ctx, func() error { return c.watchMaintenances(ctx) }) && c.retry(ctx, func() error { return c.watchNodeWrights(ctx) })
 }
 
-// startSources starts the sources whose CRDs have been installed.
-func (c *Controller) startSources(ctx context.Context) error {
-	if !c.sources.Maintenances.Load() {
-		installed, err := c.o.Discovery.ServesMaintenances(ctx)
-		if installed {
-			err = c.watchMaintenances(ctx)
-		}
-		if err != nil {
-			return err
-		}
+// waitForNodeWrights starts the source of rollouts as soon as its optional CRDs are installed.
+func (c *Controller) waitForNodeWrights(ctx context.Context) {
+	if !c.nodeWrightsKnown.Load() {
+		c.o.Log.Info("NodeWright CRDs not installed; apply deploy/nodewright to enable rollouts")
 	}
-	if c.sources.NodeWrights.Load() {
-		return nil
+	for !c.nodeWrightsKnown.Load() && backoff.Sleep(ctx, crdPollInterval) {
+		c.retry(ctx, func() error { return c.watchNodeWrights(ctx) })
 	}
+}
+
+// watchNodeWrights starts the source of rollouts, if its CRDs are installed.
+func (c *Controller) watchNodeWrights(ctx context.Context) error {
 	if installed, err := c.o.Discovery.ServesNodeWrights(ctx); !installed {
 		return err
 	}
-	return c.watchNodeWrights(ctx)
-}
-
-// watchNodeWrights starts the source of rollouts.
-func (c *Controller) watchNodeWrights(ctx context.Context) error {
 	configs := c.invalidatingHandler()
 	configs.DeleteFunc = func(o any) {
 		if config, ok := unwrapTombstone(o).(*corev1.ConfigMap); ok {
@@ -65,7 +47,7 @@ func (c *Controller) watchNodeWrights(ctx context.Context) error {
 		{&corev1.ConfigMap{}, configs},
 	})
 	if err == nil && c.retry(ctx, func() error { return c.checkNodeWrightCache(ctx) }) {
-		c.sources.NodeWrights.Store(true)
+		c.nodeWrightsKnown.Store(true)
 		c.triggers.InvalidateSnapshot()
 	}
 	return err

@@ -17,7 +17,7 @@ func WithProgress(stored *fettlev1alpha1.Maintenance, s fettlev1alpha1.Maintenan
 		return s
 	}
 	s.Conditions = stateOf(&s).Apply(s.Conditions, stored.Status.Conditions, 0, now)
-	// The generation alone is not worth a write during a deletion, or if it is absent: an earlier CRD would drop it every time.
+	// The generation alone is not worth a write during a deletion, or for a stored status without one, which reads as current.
 	needsGeneration := stored.Status.ObservedGeneration != 0 && stored.DeletionTimestamp == nil
 	if needsGeneration || !equality.Semantic.DeepEqual(s, stored.Status) {
 		s.ObservedGeneration = stored.Generation

@@ -19,8 +19,8 @@ type Snapshot struct {
 	// Version increases with every change that affects nodes.
 	Version int
 	// Rollouts is false if the NodeWright CRDs are missing or another controller manages the NodeWrights. NodeWrights is then
-	// outdated. Maintenance is false if the CRDs of Maintenances are missing.
-	Rollouts, Maintenance bool
+	// outdated.
+	Rollouts bool
 	// OffSince is when Rollouts became false.
 	OffSince time.Time
 	// NodeWrights is sorted by priority, then by name.
@@ -40,11 +40,10 @@ type Snapshot struct {
 	nodeSettings string
 }
 
-// NewSnapshot returns a snapshot in which both rollouts and Maintenances run.
+// NewSnapshot returns a snapshot in which rollouts run.
 func NewSnapshot(policy *fettlev1alpha1.FleetPolicySpec, nodeWrights []*NodeWright) *Snapshot {
 	s := &Snapshot{
 		Rollouts:     true,
-		Maintenance:  true,
 		NodeWrights:  slices.SortedFunc(slices.Values(nodeWrights), func(a, b *NodeWright) int { return CompareNodeWrights(a.Object, b.Object) }),
 		ByName:       map[string]*NodeWright{},
 		Disruption:   policy.Disruption,
@@ -66,8 +65,7 @@ func NewSnapshot(policy *fettlev1alpha1.FleetPolicySpec, nodeWrights []*NodeWrig
 
 // SameForNodes reports whether two snapshots are equivalent for every node.
 func (s *Snapshot) SameForNodes(other *Snapshot) bool {
-	sameSources := s.Rollouts == other.Rollouts && s.Maintenance == other.Maintenance
-	return sameSources && s.nodeSettings == other.nodeSettings && slices.Equal(s.NodeWrights, other.NodeWrights)
+	return s.Rollouts == other.Rollouts && s.nodeSettings == other.nodeSettings && slices.Equal(s.NodeWrights, other.NodeWrights)
 }
 
 // Selecting returns a NodeWright if it exists and selects the node, or else nil.

@@ -15,12 +15,12 @@ import (
 // nothing for a node whose parts have no identity. Errors go to o.Unread.
 func (l *Loader) LoadFailures(ctx context.Context, o *Objects, node string) {
 	host := find(o.Hosts, node)
-	if o.RepairsUnread != nil || host == nil || len(parts.Present(host.Status.Hardware)) == 0 {
+	if host == nil || len(parts.Present(host.Status.Hardware)) == 0 {
 		return
 	}
 	var others []fettlev1alpha1.Maintenance
 	err := list(ctx, l, MaintenancesPath, fields.OneTermNotEqualSelector("spec.nodeName", node).String(), &others)
-	if ignoreNotFound(err) != nil {
+	if err != nil {
 		o.Unread = append(o.Unread, err)
 	}
 	o.OtherFailures = failuresIn(others)

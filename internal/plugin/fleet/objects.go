@@ -71,10 +71,8 @@ type Objects struct {
 	Unread []error
 	// NodesUnread is true if the user may not read Nodes or Hosts, so that a missing Node need not be deleted. Only the web view continues then.
 	NodesUnread bool
-	// RepairsUnread is the error if the user may not read Maintenances or RepairPolicies. Both are then empty.
+	// RepairsUnread is the error if the user of the web view may not read Maintenances or RepairPolicies. Both are then empty.
 	RepairsUnread error
-	// SilencesUnread is why Silences were left out, or nil.
-	SilencesUnread error
 }
 
 // named is a pointer to an API object.

@@ -37,10 +37,8 @@ func load(ctx context.Context, s *session.Session, parts fleet.Parts) (*fleet.Ob
 
 // warn prints what makes an answer incomplete.
 func warn(ctx context.Context, s *session.Session, o *fleet.Objects) {
-	for _, err := range append([]error{o.RepairsUnread}, o.Unread...) {
-		if err != nil {
-			s.Warnf("the answer is incomplete: %s", s.Explain(ctx, err))
-		}
+	for _, err := range o.Unread {
+		s.Warnf("the answer is incomplete: %s", s.Explain(ctx, err))
 	}
 	if skew := o.Skew(version.String()); skew != "" {
 		s.Warnf("%s", skew)

@@ -60,8 +60,6 @@ func showFaults(ctx context.Context, s *session.Session, sel *selection, period 
 	switch {
 	case err != nil:
 		return err
-	case o.RepairsUnread != nil:
-		return o.RepairsUnread
 	case node != "" && len(o.Nodes)+len(o.Maintenances) == 0:
 		return apierrors.NewNotFound(corev1.Resource("nodes"), node)
 	case !sel.isEmpty():

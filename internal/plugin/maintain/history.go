@@ -80,8 +80,6 @@ func showHistory(ctx context.Context, s *session.Session, node string, period *s
 	switch {
 	case err != nil:
 		return err
-	case o.RepairsUnread != nil:
-		return o.RepairsUnread
 	case len(o.Nodes) == 0 && len(o.Maintenances) == 0:
 		if _, found := o.Rollout(node); found {
 			return fmt.Errorf("node %q does not exist; for the NodeWright, run: %s", node, s.Hints().Plugin("rollout", "history", node))

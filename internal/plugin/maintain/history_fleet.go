@@ -27,9 +27,6 @@ func showRetrospective(ctx context.Context, s *session.Session, period *since) e
 	if err != nil {
 		return err
 	}
-	if o.RepairsUnread != nil {
-		return o.RepairsUnread
-	}
 	r := o.Retrospective(period.from(o.Now))
 	return s.Print(r, func() { printRetrospective(s, &r) })
 }

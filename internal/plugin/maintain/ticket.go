@@ -98,7 +98,7 @@ func loadFaults(ctx context.Context, s *session.Session, nodes ...string) (*flee
 	for _, err := range o.Unread {
 		s.Warnf("the answer is incomplete: %s", s.Explain(ctx, err))
 	}
-	return o, o.RepairsUnread
+	return o, nil
 }
 
 func showTicket(ctx context.Context, s *session.Session, node, only string) error {

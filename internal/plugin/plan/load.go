@@ -39,9 +39,6 @@ func load(ctx context.Context, s *session.Session, rollouts, rules bool) (_ *for
 	if err != nil {
 		return nil, nil, err
 	}
-	if o.RepairsUnread != nil {
-		s.Warnf("the plan leaves out existing Maintenances and RepairPolicies: %s", s.Explain(ctx, o.RepairsUnread))
-	}
 	c := &forecast.Cluster{
 		Nodes: o.Nodes, Hosts: o.Hosts, HostWorks: o.HostWorks, NodeWrights: o.NodeWrights, Rules: o.Rules, Maintenances: o.Maintenances, RepairPolicies: o.RepairPolicies,
 	}

@@ -46,9 +46,9 @@ var kinds = []kind{
 	{&readinessv1alpha1.NodeReadinessRuleList{}, func(o *fleet.Objects, c *collection) { o.Rules = items[readinessv1alpha1.NodeReadinessRule](c) }, topicRules, true},
 	{&nodewrightv1alpha1.NodeWrightList{}, func(o *fleet.Objects, c *collection) { o.NodeWrights = items[nodewrightv1alpha1.NodeWright](c) }, topicRollouts, true},
 	{&fettlev1alpha1.OperationList{}, func(o *fleet.Objects, c *collection) { o.Operations = items[fettlev1alpha1.Operation](c) }, topicOperations, false},
-	{&fettlev1alpha1.MaintenanceList{}, func(o *fleet.Objects, c *collection) { o.Maintenances = items[fettlev1alpha1.Maintenance](c) }, topicRepairs, true},
-	{&fettlev1alpha1.RepairPolicyList{}, func(o *fleet.Objects, c *collection) { o.RepairPolicies = items[fettlev1alpha1.RepairPolicy](c) }, topicRepairs, true},
-	{&fettlev1alpha1.SilenceList{}, func(o *fleet.Objects, c *collection) { o.Silences = items[fettlev1alpha1.Silence](c) }, topicSilences, true},
+	{&fettlev1alpha1.MaintenanceList{}, func(o *fleet.Objects, c *collection) { o.Maintenances = items[fettlev1alpha1.Maintenance](c) }, topicRepairs, false},
+	{&fettlev1alpha1.RepairPolicyList{}, func(o *fleet.Objects, c *collection) { o.RepairPolicies = items[fettlev1alpha1.RepairPolicy](c) }, topicRepairs, false},
+	{&fettlev1alpha1.SilenceList{}, func(o *fleet.Objects, c *collection) { o.Silences = items[fettlev1alpha1.Silence](c) }, topicSilences, false},
 }
 
 // fill copies the collections of the kinds, without the topics that the user may not read. It fails if the copy is not current, or if
@@ -76,7 +76,6 @@ func fill(o *fleet.Objects, collections []*collection) (omitted omissions, failu
 	}
 	o.NodesUnread = omitted.has(topicNodes)
 	o.RepairsUnread = denied[topicRepairs]
-	o.SilencesUnread = denied[topicSilences]
 	if o.NodesUnread && o.RepairsUnread != nil {
 		return omitted, denied[topicNodes]
 	}

@@ -8,7 +8,6 @@ import (
 
 	"github.com/fettle-dev/fettle/test/await"
 	"github.com/fettle-dev/fettle/test/controlplane"
-	"github.com/fettle-dev/fettle/test/e2e/stack"
 	"github.com/fettle-dev/fettle/test/fleet"
 	"github.com/fettle-dev/fettle/test/must"
 	"github.com/fettle-dev/fettle/test/programs"
@@ -67,33 +66,22 @@ func TestErrorsOfClustersWithoutThisFettle(t *testing.T) {
 	eventuallyFails(t, c, "lacks a CRD")
 	failsInOneLine(t, plane.Kubeconfig(), []string{"status"}, "version skew", "hosts", "apply the CRDs")
 
-	worksWithoutTheRepairKinds(t, c, filepath.Join(root, "deploy/crds"))
+	failsWithoutTheRepairKinds(t, c, filepath.Join(root, "deploy/crds"))
 
 	plane.StopAPIServer()
 	all("cannot reach the cluster at https://127.0.0.1:", "kubectl config current-context")
 }
 
-// worksWithoutTheRepairKinds installs the CRDs of a release that had no Maintenance and no RepairPolicy.
-func worksWithoutTheRepairKinds(t *testing.T, c *cluster, crds string) {
+// failsWithoutTheRepairKinds checks that a missing kind is an error, so that no quarantine goes unnoticed.
+func failsWithoutTheRepairKinds(t *testing.T, c *cluster, crds string) {
 	t.Helper()
 	_, err := c.Kubectl(t.Context(), "delete", "crd", "hosts.fettle.dev")
 	must.NoError(t, err)
 	for _, kind := range []string{"hosts", "hostworks", "operations"} {
 		must.NoError(t, c.Apply(t.Context(), filepath.Join(crds, "fettle.dev_"+kind+".yaml")))
 	}
-	c.Client, err = stack.NewClient(c.Config())
-	must.NoError(t, err)
-	c.apply(t, "{apiVersion: v1, kind: Node, metadata: {name: a}}")
-	c.awaitOutput(t, []string{"why", "a"}, "State")
-	for _, kubeconfig := range []string{c.Kubeconfig(), c.viewer(t, "earlier-viewer", "list, watch", "events")} {
-		for _, args := range [][]string{{"status"}, {"hosts"}, {"why", "a"}} {
-			if r := finish(t, command(t, kubeconfig, args...)); r.Code == 1 || strings.Contains(r.Stderr, "maintenances") {
-				t.Errorf("%v: %s", args, r)
-			}
-		}
-	}
-	t.Run("the web view starts", func(t *testing.T) { startUI(t, c.Kubeconfig()) })
-	failsInOneLine(t, c.Kubeconfig(), []string{"reboot", "a", "--reason=r", "-y"}, "version skew", "apply the CRDs")
+	eventuallyFails(t, c, "maintenances")
+	failsInOneLine(t, c.Kubeconfig(), []string{"status"}, "version skew", "maintenances", "apply the CRDs")
 }
 
 // eventuallyFails waits until discovery shows a new CRD, and with it the error of "status".

@@ -127,7 +127,7 @@ spec:
 			contains(t, finish(t, command(t, kubeconfig, args...)).Stdout, "DriverUpgradesStalled", "readiness.k8s.io/own on node faulty", old, added)
 		}
 	}
-	limited := c.viewer(t, "limited", "list", "maintenances, repairpolicies")
+	limited := c.viewer(t, "limited", "list", "maintenances, repairpolicies, silences")
 	c.sh(t, "kubectl create rolebinding limited -n fettle-system --clusterrole=fettle-viewer --user=limited")
 	await.For(t, "status works with the DaemonSets of only Fettle's namespace", func(context.Context) error {
 		if r := finish(t, command(t, limited, "status")); r.Stderr != "" || !strings.Contains(r.Stdout, "Nodes:") {

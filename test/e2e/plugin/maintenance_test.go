@@ -178,12 +178,7 @@ func TestOnCallRepair(t *testing.T) {
 		expectCode(t, c.run(t, verb, node, "--reason=r", "--dry-run"), 0, "stays quarantined", "kubectl fettle release "+node)
 	}
 
-	// A user whose role is from before these kinds still sees the quarantine.
-	r := mustAs(t, c.viewer(t, "oncall-repair-viewer", "list", "events"), "why", node, "-o", "wide")
-	contains(t, r.Stdout, "State: Quarantined", "kubectl fettle release "+node)
-	if contains(t, r.Stderr, "may not list maintenances"); strings.Contains(r.Stdout, "uncordon") {
-		t.Errorf("the cordon is shown as someone else's: %s", r)
-	}
+	failsInOneLine(t, c.viewer(t, "oncall-repair-viewer", "list", "events"), []string{"why", node}, "may not list maintenances")
 
 	// The short timeout ends right after the boot, so the node is verified once more. That must fail before the fault ends.
 	c.awaitOutput(t, []string{"ticket", node, "-o", "json"}, "verify during the quarantine")

@@ -1,12 +1,9 @@
 package plugin
 
 import (
-	"context"
-	"errors"
 	"strings"
 	"testing"
 
-	"github.com/fettle-dev/fettle/test/await"
 	"github.com/fettle-dev/fettle/test/must"
 )
 
@@ -71,18 +68,5 @@ func TestPauseAll(t *testing.T) {
 				t.Errorf("%s: %s", line, r)
 			}
 		}
-	})
-	t.Run("an older CRD drops the pause", func(t *testing.T) {
-		c.mustKubectl(t, "patch", "crd/fleetpolicies.fettle.dev", "--type=json",
-			`--patch=[{"op":"remove","path":"/spec/versions/0/schema/openAPIV3Schema/properties/spec/properties/pause"}]`)
-		rejected := func(context.Context) error {
-			if r := c.run(t, "pause", "--all", "--reason=r", "--timeout=1ms", "-y"); r.Code != 1 || !strings.Contains(r.Stderr, "CRD of FleetPolicies is too old") {
-				return errors.New(r.String())
-			}
-			return nil
-		}
-		await.For(t, "the error with a policy", rejected)
-		c.mustKubectl(t, "delete", "fleetpolicy/default")
-		must.NoError(t, rejected(t.Context()))
 	})
 }

@@ -4,7 +4,6 @@ package env
 
 import (
 	"context"
-	"sync/atomic"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
@@ -77,6 +76,3 @@ type Observer interface {
 	// ObserveMaintenance is called after the status of a Maintenance was written.
 	ObserveMaintenance(was, is *fettlev1alpha1.Maintenance)
 }
-
-// Sources records which sources of work have started: their CRDs are installed and their objects are known.
-type Sources struct{ NodeWrights, Maintenances atomic.Bool }

@@ -49,24 +49,21 @@ func (e *Executor) DesiredMetadata(node *corev1.Node) nodemeta.Desired {
 	return want
 }
 
-// maintenanceMetadata returns what Maintenances require on a node, and how all sources together disrupt it. Each is nil if it is not
-// known.
+// maintenanceMetadata returns what Maintenances require on a node, and how all sources together disrupt it. The latter is nil
+// if it is not known.
 func (e *Executor) maintenanceMetadata(s *view.Snapshot, node *corev1.Node, entries []ledger.Entry) (*nodemeta.Maintenance, *nodemeta.Disruption) {
-	var want *nodemeta.Maintenance
 	disruption := &nodemeta.Disruption{Labels: s.OptOut, Planned: e.o.Ledger.IsPlanned(node)}
 	history := e.o.Ledger.HistoryOf(node.Name)
 	if inVerification(history, entries) { // a label can keep the device plugin off, without which the node cannot pass
 		disruption.Labels = nodemeta.LabelsDuringVerification(s.OptOut)
 	}
 	disruption.Reason, disruption.SkipDriverUpgrade = describeCordon(node, history, entries)
-	if s.Maintenance {
-		records := maintenance.RecordsFor(node, history, time.Now())
-		want = &nodemeta.Maintenance{Records: records.Annotation, Cordon: records.Cordon, Quarantine: records.Quarantine}
-		disruption.Active = records.Cordon != "" && records.Quarantine == ""
-	}
+	records := maintenance.RecordsFor(node, history, time.Now())
+	want := &nodemeta.Maintenance{Records: records.Annotation, Cordon: records.Cordon, Quarantine: records.Quarantine}
+	disruption.Active = records.Cordon != "" && records.Quarantine == ""
 	for _, m := range history {
 		switch {
-		case want == nil, m.Status.NodeUID != node.UID, !maintenance.Cordons(m), maintenance.AwaitsReboot(m, history):
+		case m.Status.NodeUID != node.UID, !maintenance.Cordons(m), maintenance.AwaitsReboot(m, history):
 		case maintenance.WaitsClosed(m):
 			want.Cordon = cmp.Or(want.Cordon, m.Name)
 		case m.Quarantines():

@@ -338,7 +338,7 @@ func withProgress(op *fettlev1alpha1.Operation, s fettlev1alpha1.OperationStatus
 		state = progress.Failed(s.Phase, s.Message)
 	}
 	s.Conditions = state.Apply(nil, op.Status.Conditions, 0, now)
-	if op.Status.ObservedGeneration != 0 { // an Operation from an earlier release needs none, because its spec cannot change
+	if op.Status.ObservedGeneration != 0 { // a stored status without one needs none, because the spec cannot change
 		s.ObservedGeneration = op.Generation
 	}
 	return s

@@ -52,7 +52,7 @@ func (s *Scheduler) admitNodes(ctx context.Context, previous *view.Snapshot) err
 		without.ByName = nil
 		p.snapshot = &without
 	}
-	policies, err := p.listPolicies(ctx)
+	policies, err := p.o.Policies.List(ctx)
 	if err != nil {
 		return err
 	}
@@ -130,7 +130,7 @@ func (p *pass) isStillAdmitted(n *corev1.Node) bool {
 func (p *pass) buildFleet(ctx context.Context, s view.Sources, policies []*fettlev1alpha1.RepairPolicy) error {
 	repairs := repairPass{pass: p, policies: policies}
 	s.WithoutPolicies = len(policies) == 0
-	if p.snapshot.Maintenance && (len(policies) > 0 || len(s.History) > 0) {
+	if len(policies) > 0 || len(s.History) > 0 {
 		s.Evaluate = func(f repair.Fleet) map[string]*repair.Result { return repairs.evaluate(ctx, f) }
 	}
 	built := p.cluster.Build(s)

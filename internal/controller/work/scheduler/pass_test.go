@@ -20,6 +20,7 @@ import (
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/controller/nodewrights"
+	"github.com/fettle-dev/fettle/internal/controller/repairpolicy"
 	"github.com/fettle-dev/fettle/internal/controller/work/env"
 	"github.com/fettle-dev/fettle/internal/controller/work/jobs"
 	"github.com/fettle-dev/fettle/internal/controller/work/ledger"
@@ -41,11 +42,11 @@ func newPass(t *testing.T, cached client.Reader, fake *worktest.Env, all ...*vie
 		WakeWaiting: func() {},
 		Host:        func(node string) *fettlev1alpha1.Host { return env.API{Cache: cached}.CachedHost(t.Context(), node) },
 		Busy:        func() bool { return false },
-		API:         env.API{Cache: cached}, Ledger: ledger.New(), HostWorks: &ledger.HostWorks{Cache: cached}, Triggers: worktest.Triggers(t), Sources: &env.Sources{},
+		API:         env.API{Cache: cached}, Ledger: ledger.New(), HostWorks: &ledger.HostWorks{Cache: cached}, Triggers: worktest.Triggers(t), NodeWrightsKnown: &atomic.Bool{},
+		Policies:   repairpolicy.NewManager(repairpolicy.Options{API: env.API{Cache: cached}, Leadership: leadership}),
 		Leadership: leadership, Agents: fake, Gate: openGate{}, Jobs: &jobs.Watcher{}, NodeWrights: nodewrights.NewManager(nodewrights.Options{API: env.API{Cache: fakeclient.NewFakeClient()}, Leadership: leadership}),
 	})
 	snapshot := view.NewSnapshot(&fettlev1alpha1.FleetPolicySpec{}, all)
-	snapshot.Maintenance = false
 	return &pass{o: &s.o, scheduler: s, snapshot: snapshot, cluster: view.Cluster{Snapshot: snapshot, ForeignLease: s.o.Leases.Foreign}}
 }
 
@@ -232,7 +233,10 @@ type operationCache struct {
 }
 
 func (o *operationCache) List(ctx context.Context, into client.ObjectList, _ ...client.ListOption) error {
-	if list, ok := into.(*fettlev1alpha1.OperationList); ok {
+	switch list := into.(type) {
+	case *fettlev1alpha1.RepairPolicyList: // a pass reads them before it is counted
+		return nil
+	case *fettlev1alpha1.OperationList:
 		list.Items = []fettlev1alpha1.Operation{{Spec: fettlev1alpha1.OperationSpec{Action: fettlev1alpha1.ActionResetBatches, NodeWright: "calm"}}}
 	}
 	return cmp.Or(o.passCountingCache.List(ctx, into), o.err)
@@ -253,7 +257,7 @@ func TestEventsDoNotMultiplyRepeatedPasses(t *testing.T) {
 				cache := &operationCache{err: tc.err}
 				s := newPass(t, cache, fake).scheduler
 				w := &view.NodeWright{Object: worktest.NodeWright("calm"), Layout: planner.Layout{Compartments: []planner.Compartment{{Name: "c", Strategy: &planner.Strategy{Initial: 1}}}}}
-				s.o.Sources.NodeWrights.Store(true)
+				s.o.NodeWrightsKnown.Store(true)
 				s.o.Ledger.SetSnapshot(&view.Snapshot{Version: 1, Rollouts: true, ByName: map[string]*view.NodeWright{"calm": w}})
 				go s.Run(t.Context(), toolscache.NewStore(toolscache.MetaNamespaceKeyFunc))
 				for range 20 {

@@ -53,7 +53,6 @@ type Options struct {
 	Ledger      *ledger.Ledger
 	HostWorks   *ledger.HostWorks
 	Triggers    *env.Triggers
-	Sources     *env.Sources
 	Leadership  *env.Leadership
 	Nodes       env.Nodes
 	Agents      env.Agents
@@ -70,6 +69,9 @@ type Options struct {
 	// WakeWaiting reconciles the nodes that wait for pods or parts.
 	WakeWaiting func()
 	Log         logr.Logger
+
+	// NodeWrightsKnown is true once the NodeWrights are cached.
+	NodeWrightsKnown *atomic.Bool
 }
 
 // Scheduler runs the planning passes. Only Disruption is safe for concurrent use.
@@ -168,7 +170,7 @@ func (s *Scheduler) runPass(ctx context.Context) error {
 
 // runsRollouts reports whether the NodeWrights are known and this controller manages them.
 func (s *Scheduler) runsRollouts() bool {
-	return s.o.Sources.NodeWrights.Load() && s.o.Leadership.Foreign() == ""
+	return s.o.NodeWrightsKnown.Load() && s.o.Leadership.Foreign() == ""
 }
 
 // ownerChanged reports whether rollouts have been turned on or off since the snapshot was built.

@@ -69,7 +69,6 @@ func (s *Scheduler) buildSnapshot(ctx context.Context) (*view.Snapshot, error) {
 	}
 	next := view.NewSnapshot(&policy.Spec, nodeWrights)
 	next.Rollouts = rollouts
-	next.Maintenance = s.o.Sources.Maintenances.Load()
 	if !rollouts {
 		next.OffSince = cmp.Or(previous.OffSince, time.Now())
 	}
