@@ -12,9 +12,6 @@ import (
 	"github.com/fettle-dev/fettle/internal/statefile"
 )
 
-// stateLock is the file that statefile.Lock leaves in every state directory that an agent has used.
-const stateLock = "lock"
-
 // stateSuffixes are the extensions of the agent's state files, and of the temporary files that a crash can leave.
 var stateSuffixes = []string{".json", ".key", ".tmp"}
 
@@ -49,7 +46,7 @@ func removeState(dir string, emit func(string)) error {
 	if err != nil {
 		return fmt.Errorf("remove the agent's state: %w", err)
 	}
-	used := slices.ContainsFunc(entries, func(e fs.DirEntry) bool { return e.Name() == stateLock })
+	used := slices.ContainsFunc(entries, func(e fs.DirEntry) bool { return e.Name() == statefile.MarkerFile })
 	if !used {
 		emit("no agent has used " + dir + " as its state directory")
 		return nil
@@ -57,7 +54,7 @@ func removeState(dir string, emit func(string)) error {
 	var left []string
 	var failures []error
 	for _, e := range entries {
-		if e.Name() == stateLock {
+		if e.Name() == statefile.MarkerFile {
 			continue // removed last
 		}
 		if !isStateFile(e) {
@@ -72,7 +69,7 @@ func removeState(dir string, emit func(string)) error {
 	if err := errors.Join(failures...); err != nil {
 		return err
 	}
-	return removeFile(filepath.Join(dir, stateLock), emit)
+	return removeFile(filepath.Join(dir, statefile.MarkerFile), emit)
 }
 
 func removeFile(path string, emit func(string)) error {

@@ -48,7 +48,7 @@ func TestCleanupFailsWhileAgentRuns(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer lock.Close()
-	if err := os.Remove(filepath.Join(dir, stateLock)); err != nil {
+	if err := os.Remove(filepath.Join(dir, statefile.MarkerFile)); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := lockForCleanup(dir); err == nil || !strings.Contains(err.Error(), "stop it first") {

@@ -38,11 +38,11 @@ func TestLockIsExclusive(t *testing.T) {
 	must.NoError(t, second.Close())
 }
 
-func TestLockSurvivesLockFileRemoval(t *testing.T) {
+func TestLockSurvivesTheRemovalOfItsMarker(t *testing.T) {
 	dir := t.TempDir()
 	first, err := statefile.Lock(dir)
 	must.NoError(t, err)
-	must.NoError(t, os.Remove(filepath.Join(dir, "lock")))
+	must.NoError(t, os.Remove(filepath.Join(dir, statefile.MarkerFile)))
 	for name, lock := range map[string]func(string) (*statefile.DirLock, error){"Lock": statefile.Lock, "LockExisting": statefile.LockExisting} {
 		if _, err := lock(dir); !errors.Is(err, statefile.ErrInUse) {
 			t.Errorf("%s returned %v, want ErrInUse", name, err)
@@ -52,29 +52,6 @@ func TestLockSurvivesLockFileRemoval(t *testing.T) {
 	second, err := statefile.Lock(dir)
 	must.NoError(t, err)
 	must.NoError(t, second.Close())
-}
-
-// Older agents lock only the file. They and current agents must exclude each other.
-func TestLockFileExcludesOlderAgents(t *testing.T) {
-	dir := t.TempDir()
-	ours, err := statefile.Lock(dir)
-	must.NoError(t, err)
-	older, err := os.Open(filepath.Join(dir, "lock"))
-	must.NoError(t, err)
-	defer older.Close()
-	lockIt := func() error { return syscall.Flock(int(older.Fd()), syscall.LOCK_EX|syscall.LOCK_NB) }
-	if err := lockIt(); !errors.Is(err, syscall.EWOULDBLOCK) {
-		t.Errorf("older agent's flock returned %v, want EWOULDBLOCK", err)
-	}
-	must.NoError(t, ours.Close())
-	must.NoError(t, lockIt())
-	if _, err := statefile.Lock(dir); !errors.Is(err, statefile.ErrInUse) {
-		t.Errorf("Lock while an older agent holds the file returned %v, want ErrInUse", err)
-	}
-	must.NoError(t, older.Close())
-	again, err := statefile.Lock(dir) // the failed Lock must have released the directory
-	must.NoError(t, err)
-	must.NoError(t, again.Close())
 }
 
 func TestLockExistingCreatesNothing(t *testing.T) {
@@ -93,13 +70,13 @@ func TestLockExistingCreatesNothing(t *testing.T) {
 	}
 }
 
-// The state in a read-only directory is still valid, so two processes must not share it. Locking must work without a
-// lock file, which cannot be created there.
+// The state in a read-only directory is still valid, so two processes must not share it. Locking must work without
+// MarkerFile, which cannot be created there.
 func TestLockOnReadOnlyFileSystem(t *testing.T) {
 	tier.Root(t)
 	dir := t.TempDir()
 	mountTmpfs(t, dir)
-	must.NoError(t, syscall.Mount("", dir, "", syscall.MS_REMOUNT|syscall.MS_RDONLY, "")) // before the lock file exists
+	must.NoError(t, syscall.Mount("", dir, "", syscall.MS_REMOUNT|syscall.MS_RDONLY, "")) // before the marker exists
 	first, err := statefile.Lock(dir)
 	must.NoError(t, err)
 	if _, err := statefile.Lock(dir); !errors.Is(err, statefile.ErrInUse) {

@@ -27,9 +27,6 @@ func stateOf(c fettlev1alpha1.HostCheck) health.CheckState {
 
 // recordFaults passes what the checks find through the real agent's record, and returns the checks to publish. a.mu must be held.
 func (a *agent) recordFaults() (published []fettlev1alpha1.HostCheck) {
-	if a.fleet.opts.ForgetsFaults {
-		return a.found
-	}
 	now := time.Now()
 	a.faults.Boot(a.bootIDLocked(), now)
 	a.faults.SetHardware(a.hardware.DeepCopy(), now)

@@ -23,7 +23,6 @@ import (
 	"k8s.io/client-go/rest"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
-	"github.com/fettle-dev/fettle/internal/agent/work/plan"
 	"github.com/fettle-dev/fettle/test/controlplane"
 )
 
@@ -61,11 +60,6 @@ type Options struct {
 	Booted func(i int)
 	// Work makes the agents run their HostWork, which requires the HostWork CRD. If it is nil, they ignore HostWorks.
 	Work *Work
-	// PlanFormat is the newest format of a HostWork that the agents run. The default is that of the real agent. With 1 they
-	// act like agents from before Maintenances: they publish no planFormat and reject newer plans.
-	PlanFormat int32
-	// ForgetsFaults makes the agents act like those of 0.4.0, which keep no record of faults and publish no class.
-	ForgetsFaults bool
 	// Images is the number of images in each Node's status. Images account for most of the size of a real Node.
 	Images int
 	// PastFaults returns ended faults that the Host of node i lists after the agent's own. It may be nil.
@@ -182,9 +176,6 @@ func setDefaults(opts *Options) {
 		work := *opts.Work
 		work.Namespace = "fettle-system"
 		opts.Work = &work
-	}
-	if opts.PlanFormat == 0 {
-		opts.PlanFormat = plan.Format
 	}
 	if opts.Prefix == "" {
 		opts.Prefix = "sim-"

@@ -11,7 +11,6 @@ import (
 	"github.com/fettle-dev/fettle/internal/health"
 	"github.com/fettle-dev/fettle/internal/probes"
 	"github.com/fettle-dev/fettle/internal/probes/bmc"
-	"github.com/fettle-dev/fettle/internal/reasons/builtin"
 )
 
 // hardwareConditions are the further condition types of a host with GPUs.
@@ -55,13 +54,6 @@ func (a *agent) falsifies(c fettlev1alpha1.HostCheck, condition string) bool {
 		return false
 	}
 	_, ofHardware := a.faults.Cause(a.engineChecks[c.Check], condition, stateOf(c))
-	switch {
-	case !a.fleet.opts.ForgetsFaults:
-	case condition == fettlev1alpha1.ConditionGPUHardwareHealthy:
-		ofHardware = isFatal(c) && builtin.IsGPUHardware(c.Reason)
-	case condition == fettlev1alpha1.ConditionNoServiceNeeded:
-		ofHardware = builtin.ClassOf(c) == fettlev1alpha1.ClassNeedsService
-	}
 	return ofHardware || isFatal(c) && c.Condition == condition
 }
 

@@ -20,6 +20,7 @@ import (
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/agent/kubeclient"
+	"github.com/fettle-dev/fettle/internal/agent/work/plan"
 )
 
 // hostClient returns a client for Hosts and HostWorks, or nil if their CRDs are not installed.
@@ -142,20 +143,15 @@ func (a *agent) hostStatus() fettlev1alpha1.HostStatus {
 		Conditions: []metav1.Condition{{
 			Type: fettlev1alpha1.HostReady, Status: metav1.ConditionTrue, Reason: fettlev1alpha1.ReasonHeartbeatReceived, LastTransitionTime: seconds(a.started),
 		}},
-		Agent:     &fettlev1alpha1.HostAgent{Version: "simulated", ID: a.id, Mode: "DaemonSet", BootID: a.bootIDLocked(), StartedAt: seconds(a.started)},
+		Agent:     &fettlev1alpha1.HostAgent{Version: "simulated", ID: a.id, Mode: "DaemonSet", BootID: a.bootIDLocked(), StartedAt: seconds(a.started), PlanFormat: plan.Format},
 		Health:    a.health(),
 		Hardware:  a.hardware,
 		Faults:    a.faults.List(),
 		DRADriver: a.dra.Offering, StoppedDRADriver: a.dra.Stopped,
 	}
-	if !a.fleet.opts.ForgetsFaults {
-		status.FaultsSince = new(seconds(cmp.Or(a.faults.Since(len(status.Faults)), a.started)))
-	}
+	status.FaultsSince = new(seconds(cmp.Or(a.faults.Since(len(status.Faults)), a.started)))
 	if past := a.fleet.opts.PastFaults; past != nil {
 		status.Faults = append(status.Faults, past(a.index)...)
-	}
-	if format := a.fleet.opts.PlanFormat; format > fettlev1alpha1.HostWorkFormat {
-		status.Agent.PlanFormat = format
 	}
 	for _, c := range a.currentConditions() {
 		status.ConditionTypes = append(status.ConditionTypes, c.Type)

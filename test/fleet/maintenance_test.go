@@ -9,7 +9,6 @@ import (
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
-	"github.com/fettle-dev/fettle/internal/agent/work/plan"
 	"github.com/fettle-dev/fettle/internal/packages/stages"
 )
 
@@ -58,15 +57,5 @@ func TestFailedRebootLeavesNodeUp(t *testing.T) {
 	w.reconcile(t.Context())
 	if i := d.host.Interruption; i == nil || !i.Failed || w.agent.boots != 0 {
 		t.Errorf("got interrupt %+v after %d boots, want a failed one and no boot", i, w.agent.boots)
-	}
-}
-
-func TestOldAgentRejectsMaintenance(t *testing.T) {
-	w := newSilentWorker(Work{})
-	w.agent.fleet.opts.PlanFormat = 1
-	w.observe(repairFor("m-1"))
-	w.reconcile(t.Context())
-	if w.spec.Rejection.Reason != plan.UnknownPlanFormat || len(w.states) > 0 || w.agent.hostStatus().Agent.PlanFormat != 0 {
-		t.Errorf("got rejection %+v, states %v and agent %+v", w.spec.Rejection, w.states, w.agent.hostStatus().Agent)
 	}
 }

@@ -164,7 +164,7 @@ func (w *worker) loadSpec(ctx context.Context) error {
 	if !fresh {
 		return nil
 	}
-	d := plan.Snapshot{Node: w.agent.nodeUID(), Configs: map[string]plan.Config{}, MaxFormat: w.agent.fleet.opts.PlanFormat}
+	d := plan.Snapshot{Node: w.agent.nodeUID(), Configs: map[string]plan.Config{}}
 	if seen != nil && w.target != nil && seen.UID != w.target.UID {
 		w.reported = fettlev1alpha1.HostWorkStatus{}
 	}

@@ -1,7 +1,6 @@
 package scenarios
 
 import (
-	"fmt"
 	"testing"
 	"time"
 
@@ -165,24 +164,21 @@ func TestWorkThatMakesNodesNeedServiceHalts(t *testing.T) {
 	t.Parallel()
 	tier.Integration(t)
 	for name, work := range allPlannedWork {
-		for _, oldAgents := range []bool{false, true} {
-			t.Run(fmt.Sprintf("%s, old agents: %t", name, oldAgents), func(t *testing.T) {
-				simulate(t, onPool(func(p *pool) {
-					p.gpus = 1
-					p.forgetsFaults = oldAgents
-					reboots := p.startHarmful(harmedFleet, func(node, _ int) {
-						if p.lasts(time.Minute) {
-							_ = p.SetCheck(p.t.Context(), node, fleet.Failure("infiniband", "RoCEGIDMissing")) // the heartbeat retries
-						}
-					})
-					work.start(p)
-					p.awaitState("the halt", work.halted(p, true))
-					p.assertAfter(5*time.Minute, reboots.has(3))
-					must.NoError(p.t, p.ClearCheck(p.t.Context(), reboots.list()[0], "infiniband"))
-					p.awaitState("the next node after a recovery", reboots.has(4))
-				}))
-			})
-		}
+		t.Run(name, func(t *testing.T) {
+			simulate(t, onPool(func(p *pool) {
+				p.gpus = 1
+				reboots := p.startHarmful(harmedFleet, func(node, _ int) {
+					if p.lasts(time.Minute) {
+						_ = p.SetCheck(p.t.Context(), node, fleet.Failure("infiniband", "RoCEGIDMissing")) // the heartbeat retries
+					}
+				})
+				work.start(p)
+				p.awaitState("the halt", work.halted(p, true))
+				p.assertAfter(5*time.Minute, reboots.has(3))
+				must.NoError(p.t, p.ClearCheck(p.t.Context(), reboots.list()[0], "infiniband"))
+				p.awaitState("the next node after a recovery", reboots.has(4))
+			}))
+		})
 	}
 }
 

@@ -10,7 +10,7 @@ import (
 func TestFleetClosesAFaultyNodeWhileAnotherWaitsForAPart(t *testing.T) {
 	t.Parallel()
 	tier.Integration(t)
-	for name, setup := range map[string]fleetSetup{"4 nodes": {gpuNodes: 4}, "8 nodes": {gpuNodes: 8}, "old agents": {gpuNodes: 8, oldAgents: true}} {
+	for name, setup := range map[string]fleetSetup{"4 nodes": {gpuNodes: 4}, "8 nodes": {gpuNodes: 8}} {
 		setup.runAs(t, name, func(g *gpuFleet) {
 			g.quarantineFirst(failedFan)
 			g.startJobs(1)

@@ -78,8 +78,6 @@ type fleetSetup struct {
 	// electsLeader and providerKeys are the controller's flags.
 	electsLeader bool
 	providerKeys []string
-	// oldAgents act like those of 0.4.0.
-	oldAgents bool
 	// onlyPolicies leaves out the readiness rules and the selectors of jobs.
 	onlyPolicies bool
 	// taskFails, taskCures and beforeInstall may be nil.
@@ -122,7 +120,7 @@ func (s fleetSetup) run(t *testing.T, scenario func(*gpuFleet)) {
 func (g *gpuFleet) startNodes(s fleetSetup) {
 	g.Fleet = g.f.sim.StartFleet(fleet.Options{
 		Nodes: s.gpuNodes, GPUs: 2, Prefix: g.name + "-", Labels: map[string]string{corev1.LabelOSStable: "linux", "pool": g.name},
-		ForgetsFaults: s.oldAgents, Booted: g.finishBoot, Work: &fleet.Work{Takes: s.onlyInterruptsTakeTime, Fails: s.taskFails, Cures: s.taskCures, Starts: g.recordTask},
+		Booted: g.finishBoot, Work: &fleet.Work{Takes: s.onlyInterruptsTakeTime, Fails: s.taskFails, Cures: s.taskCures, Starts: g.recordTask},
 		Customize: func(i int, n *corev1.Node) {
 			if s.nodesPerRack > 0 {
 				n.Labels[cliqueLabel] = rackName(i / s.nodesPerRack)

@@ -35,22 +35,20 @@ func (g *gpuFleet) withSeries(metric string, texts ...string) nodeSet {
 func TestFleetKeepsTheSeriesOfATicketUntilTheNodeReturns(t *testing.T) {
 	t.Parallel()
 	tier.Integration(t)
-	for name, old := range map[string]bool{"current agents": false, "old agents": true} {
-		fleetSetup{gpuNodes: 4, oldAgents: old}.runAs(t, name, func(g *gpuFleet) {
-			fault := fmt.Sprintf(`part=%q,reason="XidFatal"`, fatalXid.Subjects[0])
-			same := g.exports(fmt.Sprintf(`fettle_ticket{node=%[1]q,part=%[2]q,rack="",reason="XidFatal",ticket_group=%[1]q}`, g.Name(0), fatalXid.Subjects[0]), "1")
-			g.quarantineFirst(fatalXid)
-			g.after(0, same, g.withSeries("fettle_open_fault", fault, "Broken").are(0), g.exports(`fettle_rule_tickets{rule="gpu-hardware"}`, "1"), g.exports("fettle_silent_agent_tickets", "0"))
-			g.leader.Stop()
-			g.startLeader()
-			g.after(0, same)
-			g.powerOff(0)
-			g.after(40*time.Minute, same, g.withSeries("fettle_ticket", "NotReady").none(), g.exports("fettle_silent_agent_tickets", "1"))
-			g.service(fatalXid, 0)
-			g.after(time.Minute, same, g.withSeries("fettle_open_fault").none())
-			g.within(30*time.Minute, g.tickets().none(), g.withSeries("fettle_ticket").none())
-		})
-	}
+	fleetSetup{gpuNodes: 4}.run(t, func(g *gpuFleet) {
+		fault := fmt.Sprintf(`part=%q,reason="XidFatal"`, fatalXid.Subjects[0])
+		same := g.exports(fmt.Sprintf(`fettle_ticket{node=%[1]q,part=%[2]q,rack="",reason="XidFatal",ticket_group=%[1]q}`, g.Name(0), fatalXid.Subjects[0]), "1")
+		g.quarantineFirst(fatalXid)
+		g.after(0, same, g.withSeries("fettle_open_fault", fault, "Broken").are(0), g.exports(`fettle_rule_tickets{rule="gpu-hardware"}`, "1"), g.exports("fettle_silent_agent_tickets", "0"))
+		g.leader.Stop()
+		g.startLeader()
+		g.after(0, same)
+		g.powerOff(0)
+		g.after(40*time.Minute, same, g.withSeries("fettle_ticket", "NotReady").none(), g.exports("fettle_silent_agent_tickets", "1"))
+		g.service(fatalXid, 0)
+		g.after(time.Minute, same, g.withSeries("fettle_open_fault").none())
+		g.within(30*time.Minute, g.tickets().none(), g.withSeries("fettle_ticket").none())
+	})
 }
 
 func TestFleetExportsTheTicketOfADeadNode(t *testing.T) {

@@ -147,15 +147,16 @@ func TestFleetDrainsANodeThatBreaksWhileItWaitsForService(t *testing.T) {
 // After each change of a NodeWright, all of its nodes count as working until they are reconciled.
 func TestFleetIncidentEndsBesideARolloutThatSkipsItsNodes(t *testing.T) {
 	t.Parallel()
-	fleetSetup{gpuNodes: 8, oldAgents: true}.run(t, func(g *gpuFleet) { // they do not remember the fault
+	missingDisk := fleet.Failure("disks", "DiskMissing")
+	fleetSetup{gpuNodes: 8}.run(t, func(g *gpuFleet) {
 		g.startJobs(g.all()...)
-		g.fail(fatalXid, 5, 6, 7)
+		g.fail(missingDisk, 5, 6, 7)
 		g.after(10*time.Minute, g.tickets().are(5, 6, 7))
 		for _, version := range []string{"1.0.0", "1.0.1", "1.0.2"} {
 			g.rollOutDriver(version)
 			g.after(2*time.Minute, g.evicted().none())
 		}
-		g.endFault(fatalXid, 5, 6, 7)
+		g.endFault(missingDisk, 5, 6, 7)
 		g.within(15*time.Minute, g.tickets().none())
 	})
 }

@@ -258,16 +258,6 @@ func TestNarrowSilences(t *testing.T) {
 	}
 }
 
-func TestSilenceReturnsNoNodeWhoseAgentIgnoresIt(t *testing.T) {
-	t.Parallel()
-	fleetSetup{gpuNodes: 4, oldAgents: true}.run(t, func(g *gpuFleet) {
-		g.fail(fatalXid, 0)
-		g.within(time.Hour, g.tickets().are(0))
-		g.silence(fatalXid, time.Hour, 0)
-		g.after(15*time.Minute, g.tickets().are(0), g.closed().are(0))
-	})
-}
-
 func TestNewPartReturnsANodeWhoseOtherPartIsSilenced(t *testing.T) {
 	t.Parallel()
 	onServer(t, func(s *server) {

@@ -498,10 +498,11 @@ func TestHaltedRequestsLeaveTheirNodesToARollout(t *testing.T) {
 	}))
 }
 
+// The agent remembers no such fault, so the controller must.
 func TestFaultForAQuarantineCountsDuringOtherWork(t *testing.T) {
 	t.Parallel()
 	tier.Integration(t)
-	const rules = "rules: [{name: broken, when: [{reasons: [XidFatal]}], steps: [{quarantine: {}}]}, {name: disk, when: [{check: " + diskCheck + "}], steps: [{reboot: {}}]}]"
+	const rules = "rules: [{name: broken, when: [{check: " + gpuCheck + "}], steps: [{quarantine: {}}]}, {name: disk, when: [{check: " + diskCheck + "}], steps: [{reboot: {}}]}]"
 	for name, start := range map[string]func(*pool){
 		"rollout": func(p *pool) { p.rollOut(p.Name(0)) },
 		"request": func(p *pool) { p.request(p.Name(0), reboot) },
@@ -510,7 +511,6 @@ func TestFaultForAQuarantineCountsDuringOtherWork(t *testing.T) {
 		for _, mode := range []string{"Automatic", "Approve"} {
 			t.Run(name+" in the mode "+mode, func(t *testing.T) {
 				simulate(t, onPool(func(p *pool) {
-					p.forgetsFaults = true
 					p.start(fleet.Options{Nodes: 2, Work: &fleet.Work{Takes: bootsIn(time.Minute), Cures: func(_ int, task stages.Task) []string {
 						return map[bool][]string{true: {gpuCheck, diskCheck}}[task.Stage == stages.Interrupt]
 					}}})
@@ -522,7 +522,7 @@ func TestFaultForAQuarantineCountsDuringOtherWork(t *testing.T) {
 					if mode == "Approve" {
 						p.patch("repairpolicy/"+p.name, "{mode: Approve}")
 					}
-					must.NoError(p.t, p.SetCheck(p.t.Context(), 0, fettlev1alpha1.HostCheck{Check: gpuCheck, Reason: "XidFatal"}))
+					must.NoError(p.t, p.SetCheck(p.t.Context(), 0, fettlev1alpha1.HostCheck{Check: gpuCheck, Reason: "Simulated"}))
 					time.Sleep(5 * time.Second)
 					unblock()
 					p.awaitState("the reboot", p.unlessSkipped(0, p.hasBooted(0, 1)))

@@ -19,6 +19,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/controller"
 	"github.com/fettle-dev/fettle/internal/decide/capacity"
 	"github.com/fettle-dev/fettle/internal/decide/harm"
+	"github.com/fettle-dev/fettle/internal/decide/hoststatus"
 	"github.com/fettle-dev/fettle/internal/decide/maintenance"
 	"github.com/fettle-dev/fettle/internal/decide/nodemeta"
 	"github.com/fettle-dev/fettle/internal/decide/observed"
@@ -175,6 +176,17 @@ func TestReleasedReleasesKeepTheirUser(t *testing.T) {
 	host := find(hosts.Items, func(h fettlev1alpha1.Host) bool { return h.Name == "finished" })
 	if changes := plugin.FaultReleaseNames(host, "another"); len(changes) > 0 {
 		t.Errorf("the name is not recognized as that of the released fault: %v", changes)
+	}
+}
+
+// The node may be switched off, so that no agent has reported since.
+func TestReleasedHostWithoutARecordKeepsItsFault(t *testing.T) {
+	t.Parallel()
+	var hosts fettlev1alpha1.HostList
+	readStored(t, "704b3b14/hosts.yaml", &hosts)
+	host := find(hosts.Items, func(h fettlev1alpha1.Host) bool { return h.Name == "fatal-xid" })
+	if open := hoststatus.OpenFaults(host); len(open) != 1 || open[0].Reason != fatalXid.Reason || open[0].Class != fettlev1alpha1.ClassBroken {
+		t.Errorf("got %+v, want XidFatal of the class Broken", open)
 	}
 }
 
@@ -356,7 +368,10 @@ func (p *restorable) assertRolloutsOfc6275df4() {
 		p.shows("nodewright/tuning", "{.status.nodeStatus.rolled} {.status.nodeStatus.rolling}", "complete in_progress"), p.inService("rolled"),
 		p.shows("nodewright/driver", "{.status.nodeStatus.harmed}", "erroring"),
 		p.contains("node/harmed", `{.metadata.annotations.fettle\.dev/outages}`, `{"from":946696500,"cause":"rollout","reason":"WorkFailed","work":"driver 2.0.0"}`),
+		p.shows("hostwork/released", "{.spec.formatVersion}", "1"),
 	))
+	p.request("released", "[{restartUnits: {units: [kubelet]}}]")
+	p.awaitState("a Maintenance in a HostWork of format 1", p.shows("hostwork/released", "{.spec.formatVersion}", "2"))
 }
 
 func (p *restorable) setFault(node string, fault fettlev1alpha1.HostCheck) {

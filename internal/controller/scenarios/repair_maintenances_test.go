@@ -149,23 +149,6 @@ func leavesANewNodeAlone(p *pool) {
 	p.assertBoots(0)
 }
 
-func sparesAnOldAgent(p *pool) {
-	p.start(fleet.Options{Nodes: 1, PlanFormat: 1, Work: &fleet.Work{}})
-	node := p.Name(0)
-	p.request(node, reboot)
-	p.awaitState("the request to end", p.history(node, "Cancelled/NotStarted reboot=Failed"), p.inService(node))
-	p.assertAtMostCordoned(0)
-
-	p.remove("maintenance/" + node)
-	hold := p.request(node, "[{hold: {}}]")
-	p.awaitState("a hold, which needs no agent", p.history(node, "OnHold/*"))
-	p.patch(hold, "{released: true}")
-	p.rollOut(node)
-	p.awaitState("the agent to run its other work", p.history(node, "Succeeded/*"), p.rolloutIs(nodewrightv1alpha1.StatusComplete),
-		p.shows("hostwork/"+node, "{.spec.formatVersion}", "1"))
-	p.assertBoots(1)
-}
-
 func TestMaintenanceNoticesThatItsNodeVanishedBetweenLeaders(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(t *testing.T, f *fixture) {

@@ -35,7 +35,6 @@ func TestMaintenancesAndRepairs(t *testing.T) {
 		"a dead kubelet gets the external step":             powerCycles,
 		"a window closes during the drain":                  obeysWindows,
 		"the Node is recreated during a repair":             leavesANewNodeAlone,
-		"an agent from before Maintenances":                 sparesAnOldAgent,
 	} {
 		t.Run(name, func(t *testing.T) { simulate(t, onPool(scenario)) })
 	}
@@ -88,9 +87,8 @@ type pool struct {
 	// repairPolicy names the RepairPolicy of the nodes if that is not called after the pool.
 	repairPolicy string
 	leader       *simcluster.Controller
-	// gpus and forgetsFaults are for the fleet.Options of the next start.
-	gpus          int
-	forgetsFaults bool
+	// gpus is for the fleet.Options of the next start.
+	gpus int
 
 	mu sync.Mutex
 	// cordoned is the set of cordoned nodes, and mostCordoned its largest size. Guarded by mu.
@@ -109,7 +107,6 @@ func (p *pool) start(opts fleet.Options) {
 	p.t.Helper()
 	opts.Prefix, opts.Labels = p.name+"-", map[string]string{"pool": p.name}
 	opts.GPUs = max(opts.GPUs, p.gpus)
-	opts.ForgetsFaults = p.forgetsFaults
 	p.Fleet = p.f.startFleet(p.t, opts)
 	for i := range p.Size() {
 		p.awaitState("the agent to report", p.HostReady(p.Name(i), metav1.ConditionTrue, "HeartbeatReceived"), p.Tainted(p.Name(i), corev1.TaintNodeNotReady, false))

@@ -83,7 +83,7 @@ func TestOnlyUnusedPackageConfigsAreDeleted(t *testing.T) {
 		var denied atomic.Int32
 		f.sim.ControllerConn.SetFaults(memapi.Faults{Intercept: func(r memapi.Request) error {
 			if r.Resource == "configmaps" && r.Verb == "delete" && denied.Add(1) == 1 {
-				return apierrors.NewForbidden(schema.GroupResource{Resource: r.Resource}, r.Name, errors.New("an old role"))
+				return apierrors.NewForbidden(schema.GroupResource{Resource: r.Resource}, r.Name, errors.New("denied"))
 			}
 			return nil
 		}})

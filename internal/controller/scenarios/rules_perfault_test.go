@@ -21,9 +21,9 @@ type limitedPool struct {
 	stopController func()
 }
 
-func onLimitedPool(nodes int, oldAgents bool, scenario func(*limitedPool)) func(*testing.T, *fixture) {
+func onLimitedPool(nodes int, scenario func(*limitedPool)) func(*testing.T, *fixture) {
 	return func(t *testing.T, f *fixture) {
-		p := &limitedPool{pool: &pool{Stack: &stack.Stack{Client: f}, t: t, f: f, name: "gpus", gpus: 2, forgetsFaults: oldAgents}}
+		p := &limitedPool{pool: &pool{Stack: &stack.Stack{Client: f}, t: t, f: f, name: "gpus", gpus: 2}}
 		p.stopController = f.startController(t).Stop
 		p.start(fleet.Options{Nodes: nodes, Work: &fleet.Work{}})
 		for _, name := range []string{"network-ready", "gpu-hardware", "hardware-service"} {
@@ -133,7 +133,6 @@ func TestLimitPerFault(t *testing.T) {
 			p.expectTainted(service, 3, 4)
 		},
 	} {
-		t.Run(name, func(t *testing.T) { simulate(t, onLimitedPool(12, false, scenario)) })
-		t.Run(name+", with older agents", func(t *testing.T) { simulate(t, onLimitedPool(12, true, scenario)) })
+		t.Run(name, func(t *testing.T) { simulate(t, onLimitedPool(12, scenario)) })
 	}
 }

@@ -22,12 +22,8 @@ func rebootCures(nodes int, cures func(node int) bool) fleetSetup {
 	}}
 }
 
-// erasingFleet has agents that keep no record, so a reboot erases every fault of a GPU.
-func erasingFleet(nodes int) fleetSetup {
-	setup := rebootCures(nodes, func(int) bool { return true })
-	setup.oldAgents = true
-	return setup
-}
+// erasingFleet is a fleet in which a reboot erases every fault of a GPU from its check.
+func erasingFleet(nodes int) fleetSetup { return rebootCures(nodes, func(int) bool { return true }) }
 
 func (p *pool) reportGPU(node int, reason string) {
 	p.t.Helper()

@@ -76,9 +76,9 @@ func TestStandbyStopsServingBeforeItsNodeReboots(t *testing.T) {
 		"request": func(p *pool) { p.request(p.Name(0), reboot) },
 	} {
 		for name, test := range map[string]struct{ replica, probed, readyAtReboot bool }{
-			"a replica serves":          {replica: true, probed: true},
-			"it is the only pod":        {probed: true, readyAtReboot: true},
-			"it is of an older release": {replica: true, readyAtReboot: true},
+			"a replica serves":     {replica: true, probed: true},
+			"it is the only pod":   {probed: true, readyAtReboot: true},
+			"it does not withdraw": {replica: true, readyAtReboot: true},
 		} {
 			t.Run(work+"/"+name, func(t *testing.T) {
 				simulate(t, onPool(func(p *pool) {

@@ -43,7 +43,7 @@ func repairing(steps ...fettlev1alpha1.MaintenanceStep) Input {
 	node.Status.Conditions = []corev1.NodeCondition{{Type: corev1.NodeReady, Status: corev1.ConditionTrue}}
 	health := Health{
 		Node: node, Host: &fettlev1alpha1.Host{}, Reporting: true, Checks: []fettlev1alpha1.HostCheck{fanFault},
-		Agent: &fettlev1alpha1.HostAgent{PlanFormat: fettlev1alpha1.MaintenanceFormat},
+		Agent: &fettlev1alpha1.HostAgent{},
 	}
 	return Input{Now: testTime.Time, Maintenance: m, Health: health, Cordoned: true, Evaluated: true}
 }

@@ -88,7 +88,7 @@ func (v *view) awaitsChecks() bool {
 		return slices.ContainsFunc(p.Unverified, func(c fettlev1alpha1.UnverifiedCondition) bool { return c.Status == fettlev1alpha1.VerificationPending })
 	}
 	// An agent that rejects work never completes the attempt. One that only cannot run packages does.
-	return v.Health.RunsSteps() && v.Rejected == nil
+	return v.Health.Agent != nil && v.Rejected == nil
 }
 
 // remainingFault describes what is still fatal in the conditions of the checks that a repair is for, or returns "".

@@ -75,7 +75,7 @@ func Plan(m *fettlev1alpha1.Maintenance, h Health, written bool) *fettlev1alpha1
 
 // asksForChecks reports whether the agent must run its checks again for an attempt whose action it has not performed.
 func asksForChecks(m *fettlev1alpha1.Maintenance, a *fettlev1alpha1.Attempt, h Health) bool {
-	return attemptStateOf(a) == verifying && h.RunsSteps() && !isStopping(m)
+	return attemptStateOf(a) == verifying && h.Agent != nil && !isStopping(m)
 }
 
 // hasRun reports whether the action of an attempt is known to have run.

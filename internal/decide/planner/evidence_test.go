@@ -19,12 +19,6 @@ func TestGateComparesChecksAndDevices(t *testing.T) {
 	check := func(name, status, reason string) *health {
 		return &health{Checks: []fettlev1alpha1.HostCheck{{Check: name, Status: status, Reason: reason, Condition: gpuReady}}}
 	}
-	older := func(h *health) *health {
-		h = h.DeepCopy()
-		h.Checks[0].Condition = ""
-		h.Shortages = nil
-		return h
-	}
 	gpus := func(present, sinceBoot int32) *health {
 		h := check("gpu-pci", "degraded", "GPUCountLow")
 		if present < sinceBoot {
@@ -56,9 +50,7 @@ func TestGateComparesChecksAndDevices(t *testing.T) {
 		{name: "a second GPU falls off", before: gpus(7, 8), after: gpus(6, 8), want: "6 of 8 GPUs"},
 		{name: "a GPU has been absent since an earlier boot", before: gpus(7, 7), after: gpus(7, 7)},
 		{name: "the second of two returns", before: gpus(6, 7), after: gpus(7, 7)},
-		{name: "an older agent misses a GPU", before: older(gpus(7, 8)), after: older(gpus(7, 7)), want: "nodeagent inventory accept"},
-		{name: "an older agent has another fatal check", before: older(xid), after: older(driver), want: "gpu-driver"},
-		{name: "an older agent and an ignored condition", before: older(xid), after: older(driver), gate: gate{Ignore: []string{gpuReady}}},
+		{name: "a host without a record of its GPUs misses one", before: &health{}, after: check("gpu-pci", "degraded", "GPUCountLow"), want: "nodeagent inventory accept"},
 		{name: "a check of an ignored condition", before: xid, after: driver, gate: gate{Ignore: []string{gpuReady}}},
 		{name: "devices of an ignored condition", before: xid, after: gpus(7, 7), gate: gate{Ignore: []string{gpuReady}}},
 		{name: "the gate names other conditions", before: xid, after: driver, gate: gate{Conditions: []string{"Ready"}}},

@@ -10,7 +10,6 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
-	"github.com/fettle-dev/fettle/internal/decide/maintenance"
 	"github.com/fettle-dev/fettle/internal/decide/planner"
 )
 
@@ -350,25 +349,6 @@ func TestBlockedDrainQuarantinesOnlyABrokenNode(t *testing.T) {
 	w.run(90 * time.Minute)
 	w.expect(0, cordoned, nil, "Quarantined DrainTimedOut")
 	w.expect(1, inService, nil, "Cancelled NotStarted")
-}
-
-func TestOldAgentIsNotDrainedForAReboot(t *testing.T) {
-	w := newWorld(t, 3)
-	h := w.hosts[0]
-	h.format = 0
-	w.request(0, reboot)
-	w.run(time.Minute)
-	if w.expect(0, inService, nil, "Cancelled NotStarted"); h.pods != 2 {
-		t.Error("pods were evicted")
-	}
-	m := w.request(0, hold)
-	w.run(time.Minute)
-	m.Spec.Released = true
-	if w.reconcile(h); maintenance.Plan(m, h.health(), false) != nil {
-		t.Error("the old agent gets a plan in the new format")
-	}
-	w.run(time.Minute)
-	w.expect(0, inService, nil, "Cancelled NotStarted", verified)
 }
 
 func TestRecreatedNodeIsLeftAlone(t *testing.T) {

@@ -54,7 +54,6 @@ type host struct {
 	node   *corev1.Node
 	checks []fettlev1alpha1.HostCheck
 	silent bool
-	format int32
 	// pods is the number of drain steps that remain, or negative if the drain is blocked.
 	pods     int
 	plan     *fettlev1alpha1.PlannedWork
@@ -87,7 +86,7 @@ func newWorld(t testingT, nodes int, rules ...fettlev1alpha1.RepairRule) *world 
 		Spec:       fettlev1alpha1.RepairPolicySpec{Mode: fettlev1alpha1.RepairAutomatic, Rules: rules, Limits: &fettlev1alpha1.RepairLimits{}},
 	}
 	for i := range nodes {
-		h := &host{format: fettlev1alpha1.MaintenanceFormat, pods: 2, done: map[string]bool{}, rollout: planner.Complete}
+		h := &host{pods: 2, done: map[string]bool{}, rollout: planner.Complete}
 		h.node = &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: fmt.Sprintf("n%02d", i), UID: types.UID(fmt.Sprint("uid", i)), Labels: map[string]string{}, Annotations: map[string]string{}}}
 		h.node.Status.NodeInfo.BootID = "boot"
 		w.setReady(h, corev1.ConditionTrue)
@@ -111,7 +110,7 @@ func (w *world) breakHost(i int, reason string, curedBy fettlev1alpha1.StepActio
 }
 
 func (h *host) health() maintenance.Health {
-	return maintenance.Health{Node: h.node, Checks: h.checks, Reporting: !h.silent, Agent: &fettlev1alpha1.HostAgent{PlanFormat: h.format}}
+	return maintenance.Health{Node: h.node, Checks: h.checks, Reporting: !h.silent, Agent: &fettlev1alpha1.HostAgent{}}
 }
 
 func (h *host) unavailable() bool { return h.node.Spec.Unschedulable || h.notReady() }

@@ -100,40 +100,21 @@ func TestAdviceForAStormSparesANodeThatAlreadyWaitsForItsPart(t *testing.T) {
 }
 
 func TestAdviceForOneNodeLeavesAReplacementAlone(t *testing.T) {
-	for name, tc := range map[string]struct{ version, part, serial, want string }{
-		"a serial number":     {"0.6.0", "gpu0", "SN1", "SN1"},
-		"none":                {"0.6.0", "FAN3", "", "FAN3"},
-		"one of two GPUs":     {"0.6.0", "gpu1", "SN2", "gpu1"},
-		"one port of a card":  {"0.6.0", "gpu0/1", "SN1", "gpu0/1"},
-		"a part that is gone": {"0.6.0", "gpu3", "SN3", "gpu3"},
-		"an earlier agent":    {"0.5.0", "gpu0", "SN1", "gpu0"},
+	for name, tc := range map[string]struct{ part, serial, want string }{
+		"a serial number":     {"gpu0", "SN1", "SN1"},
+		"none":                {"FAN3", "", "FAN3"},
+		"one of two GPUs":     {"gpu1", "SN2", "gpu1"},
+		"one port of a card":  {"gpu0/1", "SN1", "gpu0/1"},
+		"a part that is gone": {"gpu3", "SN3", "gpu3"},
 	} {
 		devices := []fettlev1alpha1.HostDevice{{Address: "gpu0", Serial: "SN1"}, {Address: "gpu1", Serial: "SN2"}, {Address: "gpu2", Serial: "SN2"}}
 		o := &Objects{Hosts: []fettlev1alpha1.Host{{ObjectMeta: metav1.ObjectMeta{Name: "n"}, Status: fettlev1alpha1.HostStatus{
-			Agent: &fettlev1alpha1.HostAgent{Version: tc.version}, FaultsSince: &metav1.Time{},
-			Hardware: &fettlev1alpha1.HostHardware{GPUs: []fettlev1alpha1.DeviceGroup{{Devices: devices}}},
-			Faults:   []fettlev1alpha1.HostFault{{Reason: "Alarm", Part: tc.part, Serial: tc.serial}},
+			FaultsSince: &metav1.Time{},
+			Hardware:    &fettlev1alpha1.HostHardware{GPUs: []fettlev1alpha1.DeviceGroup{{Devices: devices}}},
+			Faults:      []fettlev1alpha1.HostFault{{Reason: "Alarm", Part: tc.part, Serial: tc.serial}},
 		}}}}
 		if got := o.silenceOn("n", "Alarm", Hints{}); !strings.Contains(got, "--part "+tc.want+" ") {
 			t.Errorf("%s: got %q, want the part %s", name, got, tc.want)
-		}
-	}
-}
-
-func TestAgentsOfAnEarlierReleaseIgnoreNarrowSilences(t *testing.T) {
-	for _, tc := range []struct {
-		version, reason, part string
-		ignored               bool
-	}{
-		{"0.5.0", "Xid119", "", true}, {"0.5.0", "XidFatal", "SN1", true}, {"0.5.0", "XidFatal", "gpu0", false}, {"0.6.0", "Xid119", "SN1", false},
-	} {
-		host := &fettlev1alpha1.Host{Status: fettlev1alpha1.HostStatus{
-			Agent: &fettlev1alpha1.HostAgent{Version: tc.version}, FaultsSince: &metav1.Time{},
-			Hardware: &fettlev1alpha1.HostHardware{GPUs: []fettlev1alpha1.DeviceGroup{{Devices: []fettlev1alpha1.HostDevice{{Address: "gpu0", Serial: "SN1"}}}}},
-		}}
-		s := Silence{SilenceSpec: fettlev1alpha1.SilenceSpec{SilencedFault: fettlev1alpha1.SilencedFault{Reason: tc.reason, Part: tc.part}}}
-		if s.isIgnoredBy(host) != tc.ignored {
-			t.Errorf("%+v: got the opposite", tc)
 		}
 	}
 }

@@ -16,7 +16,7 @@ import (
 )
 
 // nodeFaults collects the faults of one node name. The agent's record comes first. A condition, a repair or an outage adds a fault
-// only if none is known for it, as for a dead node, an old agent or an earlier occurrence.
+// only if none is known for it, as for a dead node or an earlier occurrence.
 type nodeFaults struct {
 	*Objects
 	name string

@@ -97,12 +97,12 @@ func TestListFaults(t *testing.T) {
 		"relapse":      {repaired(open, withEntry(`start: "2026-01-01T11:59:00Z", repeats: 1`)), "GPULost 13m0s g0 repair:m; GPULost 1m0s g0 open r:WouldRepair"},
 		"deleted Node": {repaired(`nodes: []`), "GPULost 13m0s g0 repair:m"},
 
-		"old agent":          {texts{noRecord, gpuLost}, "GPULost 5m0s open r:WouldRepair"},
-		"old agent's taints": {texts{noRecord, logged(outage(9, 8, "GPULost"), outage(7, 5, "GPULost"))}, "GPULost 1m0s r:WouldRepair out:60; GPULost 2m0s r:WouldRepair out:120"},
-		"died with a fault":  {texts{open, stopped, down, when(`for: 5m`)}, "GPULost 2m0s g0 open r:NotDue; NodeNotReady 13m0s open"},
-		"dead":               {texts{noRecord, down, onDead, logged(outage(13, 0, "NodeNotReady"))}, "NodeNotReady 13m0s open r:WouldRepair out:780"},
-		"was dead":           {texts{noRecord, onDead, logged(outage(13, 3, "NodeNotReady"))}, "NodeNotReady 10m0s r:WouldRepair out:600"},
-		"requested reboot":   {texts{noRecord, down, onDead, requested, started, ownCordon, logged(logEntry(14, 0, capacity.Request, "reboot"))}, ""},
+		"no record":         {texts{noRecord, gpuLost}, "GPULost 5m0s open r:WouldRepair"},
+		"taints, no record": {texts{noRecord, logged(outage(9, 8, "GPULost"), outage(7, 5, "GPULost"))}, "GPULost 1m0s r:WouldRepair out:60; GPULost 2m0s r:WouldRepair out:120"},
+		"died with a fault": {texts{open, stopped, down, when(`for: 5m`)}, "GPULost 2m0s g0 open r:NotDue; NodeNotReady 13m0s open"},
+		"dead":              {texts{noRecord, down, onDead, logged(outage(13, 0, "NodeNotReady"))}, "NodeNotReady 13m0s open r:WouldRepair out:780"},
+		"was dead":          {texts{noRecord, onDead, logged(outage(13, 3, "NodeNotReady"))}, "NodeNotReady 10m0s r:WouldRepair out:600"},
+		"requested reboot":  {texts{noRecord, down, onDead, requested, started, ownCordon, logged(logEntry(14, 0, capacity.Request, "reboot"))}, ""},
 		"another reporter": {texts{noRecord, when(`reasons: [], condition: KernelDeadlock, status: "True"`),
 			`nodes: [{status: {conditions: [{}, {}, {type: KernelDeadlock, status: "True", lastTransitionTime: "2026-01-01T11:59:00Z"}]}}]`}, "KernelDeadlock 1m0s open r:WouldRepair"},
 	} {
@@ -149,12 +149,11 @@ func TestFaultListNamesItsGaps(t *testing.T) {
 		days   int
 		want   string
 	}{
-		"within the record":  {"{}", 7, ""},
-		"before the record":  {"{}", 14, gapNotRecorded},
-		"before the node":    {joined, 31, ""},
-		"more than is kept":  {joined, 32, gapRetention},
-		"agent before 0.5.0": {`hosts: [{status: {faultsSince: null}}]`, 7, gapAgentTooOld},
-		"silent agent":       {silent, 7, gapAgentSilent},
+		"within the record": {"{}", 7, ""},
+		"before the record": {"{}", 14, gapNotRecorded},
+		"before the node":   {joined, 31, ""},
+		"more than is kept": {joined, 32, gapRetention},
+		"silent agent":      {silent, 7, gapAgentSilent},
 	} {
 		o := cluster(t, recordsFaults, test.change)
 		list := o.ListFaults(historyNow.AddDate(0, 0, -test.days), false)

@@ -9,7 +9,7 @@ import (
 
 // Changes of the healthy cluster that concern maintenance.
 const (
-	gpuLost = `hosts: [{status: {agent: {planFormat: 2}, health: {status: Unhealthy, reason: GPULost,
+	gpuLost = `hosts: [{status: {agent: {}, health: {status: Unhealthy, reason: GPULost,
   checks: [{check: gpu, status: fatal, reason: GPULost, since: "2026-01-01T11:55:00Z"}]}}}]`
 	repairPolicy = `repairPolicies: [{metadata: {name: p}, status: {nodes: 10, conditions: [{type: Ready, status: "True", reason: Automatic}]},
   spec: {nodeSelector: {matchLabels: {pool: gpu}}, mode: Automatic, rules: [{name: r, when: [{reasons: [GPULost]}], steps: [{restartUnits: {units: [u]}}, {reboot: {}}]}]}}]`
@@ -47,7 +47,6 @@ func TestWhyANodeIsNotRepaired(t *testing.T) {
 		"control plane":        {texts{`nodes: [{metadata: {labels: {node-role.kubernetes.io/control-plane: ""}}}]`}, texts{"NotSelected", "control plane"}},
 		"rollout":              {texts{admitted, cordoned}, texts{"repair p RolloutInProgress"}},
 		"suspended":            {texts{`policy: {status: {verdict: Suspended, reason: ManyStale}}`}, texts{"repair p FleetStopped", "fleet Suspended"}},
-		"old agent":            {texts{`hosts: [{status: {agent: {planFormat: 0}}}]`, `repairPolicies: [{spec: {rules: [{urgency: Planned}]}}]`}, texts{"agent is too old"}},
 		"cancelled": {texts{requested, asRepair, ended, `maintenances: [{status: {phase: Cancelled, reason: Requested, trigger: {since: "2026-01-01T11:55:00Z"}}}]`},
 			texts{"NotRepeated", "Maintenance m", "Cancelled (Requested)", "kubectl fettle history a"}},
 		"not started": {texts{requested, asRepair, ended, `maintenances: [{status: {phase: Cancelled, reason: NotStarted}}]`},

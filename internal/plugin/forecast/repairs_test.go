@@ -20,7 +20,7 @@ const ladder = "nodeSelector: {}, rules: [{name: r, urgency: Urgent, when: [{che
 func faultyCluster(faulty int) *Cluster {
 	c := newCluster(10)
 	for i := range c.Hosts {
-		if c.Hosts[i].Status.Agent.PlanFormat = fettlev1alpha1.MaintenanceFormat; i < faulty {
+		if i < faulty {
 			c.Hosts[i].Status.Health = &fettlev1alpha1.HostHealth{Checks: []fettlev1alpha1.HostCheck{{Check: "gpu", Status: "fatal", Reason: "GPULost", Since: metav1.NewTime(now.Add(-30 * time.Second))}}}
 		}
 	}

@@ -63,7 +63,7 @@ func (r *request) run(ctx context.Context, s *session.Session) error {
 	}
 	wanted = r.forEachPart(o, wanted)
 	total := sum(o.MatchSilences(wanted))
-	warnIfIgnored(s, total)
+	warnIfInvalid(s, total)
 	for _, warning := range review(o, wanted, s.Hints()) {
 		s.Warnf("%s", warning)
 	}

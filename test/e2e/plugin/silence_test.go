@@ -13,7 +13,6 @@ func TestSilence(t *testing.T) {
 	t.Parallel()
 	c := shared(t)
 	f := c.addNodes(t, "muted", fleet.Options{Nodes: 2})
-	old := c.addNodes(t, "deaf", fleet.Options{Nodes: 1, ForgetsFaults: true}).Name(0)
 	node := f.Name(0)
 	must.NoError(t, f.SetCheck(t.Context(), 0, fleet.Failure("bmc", "FanFailed", "FAN3", "FAN4")))
 	c.awaitOutput(t, []string{"why", node}, "FanFailed")
@@ -50,7 +49,6 @@ func TestSilence(t *testing.T) {
 		"NODE FanFailed --part=FAN3 --part=fan4": "FanFailed on FAN3, FAN4",
 		"NODE XidResetRequired":                  "this hides them all",
 		"FanFailed -l pool=future":               "no node has these labels yet",
-		"FanFailed -l pool=deaf":                 "still counts on " + old,
 	} {
 		expectCode(t, silence(line+" --dry-run"), 0, want, "(dry run)")
 	}
