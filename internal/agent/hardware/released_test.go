@@ -1,9 +1,12 @@
 package hardware
 
 import (
+	"path/filepath"
 	"testing"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/statefile"
+	"github.com/fettle-dev/fettle/test/must"
 	"github.com/fettle-dev/fettle/test/stored"
 )
 
@@ -32,4 +35,25 @@ func TestPartsOfAReleaseStayKnown(t *testing.T) {
 			}
 		})
 	})
+}
+
+func TestStateWithoutHostAppliesToItsModel(t *testing.T) {
+	for model, want := range map[string]int{"GPU Server": 1, "Other Server": 0} {
+		testTracker(t, func(h *trackedHost) {
+			h.stateDir = h.t.TempDir()
+			file := filepath.Join(h.stateDir, StateFile)
+			gpu := part{Kind: kindGPU, HostDevice: fettlev1alpha1.HostDevice{Address: "0000:10:00.0"}}
+			must.NoError(h.t, statefile.Write(file, stateFormat, state{Model: "GPU Server", Parts: []part{gpu}}))
+			h.SetSystem(model, "S1234567")
+			h.restart()
+			if gpus := fettlev1alpha1.DevicesIn(h.tracker.Current().GPUs); len(gpus) != want {
+				h.t.Errorf("%s: got %+v, want %d GPUs", model, gpus, want)
+			}
+			var saved state
+			must.NoError(h.t, statefile.Read(file, stateFormat, &saved))
+			if saved.Host == nil || saved.Model != "" {
+				h.t.Errorf("%s: got %+v, want a Host and no Model", model, saved)
+			}
+		})
+	}
 }

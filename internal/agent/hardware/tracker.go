@@ -29,7 +29,7 @@ const (
 // state is the content of StateFile.
 type state struct {
 	Host *identity.Host `json:"host,omitempty"`
-	// Model is that of the system. Earlier releases write and read it instead of Host.
+	// Model is that of the system. It is only read, from files that have no Host.
 	Model      string `json:"model,omitempty"`
 	Acceptance string `json:"acceptance,omitempty"`
 	// GPUDriver is the last known version, because a driver does not load without its GPU.
@@ -139,7 +139,7 @@ func (t *Tracker) load() {
 		t.state = t.saved
 	}
 	t.state.Host = &host
-	t.state.Model = t.system.Model
+	t.state.Model = ""
 	if len(t.state.Parts) > 0 {
 		t.publish()
 	}

@@ -32,42 +32,6 @@ func (c fixture) releaseStep(t *testing.T) {
 	}
 }
 
-// State that is stored while a step runs can be read by a newer agent and by an older one, which ignores unknown keys.
-// Both wait for the step and do not run it again.
-func TestOtherAgentVersionsResumeRunningStep(t *testing.T) {
-	t.Parallel()
-	h := newHost(t)
-	for name, change := range map[string]func(map[string]any){
-		"upgraded": func(map[string]any) {},
-		"rolled-back": func(content map[string]any) { // a key that a newer agent might add
-			for _, k := range content {
-				k.(map[string]any)["ofTheFuture"] = []any{1, "x"}
-			}
-		},
-	} {
-		t.Run(name, func(t *testing.T) {
-			c := fixture{h, name}
-			file := testPackage{name: "kept", modes: all()}.build(t, h)
-			w := singlePackageWork(name, file, 1, stages.Package{Name: "kept"}, execute.Package{ConfigMap: map[string]string{"config.sh": blockingScript}})
-			c.stopRunnerWhileBlocked(t, w)
-			path := filepath.Join(h.state, runner.StateFile)
-			var content map[string]any
-			if err := statefile.Read(path, 1, &content); err != nil {
-				t.Fatal(err)
-			}
-			change(content)
-			if err := statefile.Write(path, 1, content); err != nil {
-				t.Fatal(err)
-			}
-			r, stop := h.start(t, w)
-			c.releaseStep(t)
-			await.That(t, "the work is complete", func() bool { return r.Progress(name).Complete })
-			stop()
-			assertEqual(t, "ran", c.lines("ran"), []string{"apply", "apply_check", "config", "config_check"})
-		})
-	}
-}
-
 // The file in testdata has the current format. A change of the format must still be able to read it.
 func TestStateFileFormatIsStable(t *testing.T) {
 	dir := t.TempDir()

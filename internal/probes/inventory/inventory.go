@@ -39,24 +39,25 @@ const AcceptHint = "if this is intended, run: nodeagent inventory accept"
 // owner is the host that a record applies to.
 type owner struct {
 	Host *identity.Host `json:"host,omitempty"`
-	// Machine is the UUID and the product name. Earlier releases write and read only this.
-	Machine string `json:"machine"`
+	// Machine is the UUID and the product name. It is only read, from files that have no Host.
+	Machine string `json:"machine,omitempty"`
 }
 
-func ownerOf(host *hostfs.Root) owner {
+// machineOf returns what owner.Machine has for a host.
+func machineOf(host *hostfs.Root) string {
 	var parts []string
 	for _, name := range []string{"product_uuid", "product_name"} {
 		content, _ := host.ReadFile("/sys/class/dmi/id/" + name) // not every host has DMI
 		parts = append(parts, strings.TrimSpace(string(content)))
 	}
-	return owner{Host: new(identity.Read(host)), Machine: strings.Join(parts, " ")}
+	return strings.Join(parts, " ")
 }
 
-func (o owner) continues(earlier owner) bool {
+func (s *Store) continues(earlier owner) bool {
 	if earlier.Host == nil {
-		return o.Machine == earlier.Machine
+		return s.machine == earlier.Machine
 	}
-	return o.Host.Continues(*earlier.Host)
+	return s.seen.Host.Continues(*earlier.Host)
 }
 
 // record is the content of either file.
@@ -78,6 +79,8 @@ type record struct {
 // Store holds the expectations of a host. A nil Store has no history. It is safe for concurrent use.
 type Store struct {
 	dir string
+	// machine is the result of machineOf.
+	machine string
 	// log is nil if the Store does not write.
 	log *slog.Logger
 
@@ -94,7 +97,8 @@ type Store struct {
 // Read returns the expectations in a state directory, for a process other than the agent. It never changes them. An
 // unreadable file counts as empty.
 func Read(dir string, host *hostfs.Root) *Store {
-	s := &Store{dir: dir, current: map[string]int{}, seen: record{owner: ownerOf(host), Counts: map[string]int{}}}
+	s := &Store{dir: dir, machine: machineOf(host), current: map[string]int{}}
+	s.seen = record{owner: owner{Host: new(identity.Read(host))}, Counts: map[string]int{}}
 	if stored, ok := s.read(seenFile); ok {
 		s.seen = stored
 	}
@@ -116,7 +120,7 @@ func (s *Store) read(file string) (r record, ok bool) {
 		return r, false
 	}
 	err := statefile.Read(filepath.Join(s.dir, file), formatVersion, &r)
-	ok = err == nil && s.seen.continues(r.owner) && r.Counts != nil
+	ok = err == nil && s.continues(r.owner) && r.Counts != nil
 	r.owner = s.seen.owner
 	return r, ok
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/host/hostfs"
 	"github.com/fettle-dev/fettle/internal/probes/inventory"
 	"github.com/fettle-dev/fettle/internal/statefile"
+	"github.com/fettle-dev/fettle/test/must"
 )
 
 func machine(t *testing.T, product string) *hostfs.Root {
@@ -65,6 +66,18 @@ func TestRecordWithoutHostStillApplies(t *testing.T) {
 		if got := inventory.Read(dir, machine(t, product)).Expect("GPUs", 1, 0); got != want {
 			t.Errorf("%s: %d GPUs are expected, want %d", product, got, want)
 		}
+	}
+}
+
+func TestRecordWithoutHostGetsOneInstead(t *testing.T) {
+	dir := t.TempDir()
+	file := filepath.Join(dir, "inventory.json")
+	must.NoError(t, statefile.Write(file, 1, map[string]any{"machine": " large", "counts": map[string]int{"GPUs": 8}}))
+	inventory.Open(dir, machine(t, "large"), slog.New(slog.DiscardHandler))
+	var saved map[string]any
+	must.NoError(t, statefile.Read(file, 1, &saved))
+	if saved["host"] == nil || saved["machine"] != nil {
+		t.Errorf("got %v, want host and no machine", saved)
 	}
 }
 
