@@ -27,75 +27,89 @@ const (
 	cniFault     = "CNIConfigInvalid"
 )
 
-// upgradeSource is a release from which a test upgrades.
-type upgradeSource struct {
-	version, commit string
-	hasSilences     bool
-}
-
-// TestLiveUpgradeWithQuarantine upgrades a release during the work of TestLiveUpgrade, while its shipped policy has a further node in
-// quarantine. If the release has silences, one of them keeps another faulty node open. In a cluster, helm upgrade replaces the
-// controller and the agents at once, so either can be first.
-func TestLiveUpgradeWithQuarantine(t *testing.T) {
+// TestLiveUpgrade upgrades a cluster of 0.6.0 in two halves. During each, a stage of a rollout runs and a repair is open. Between them,
+// with mixed versions, work finishes and further work starts. The shipped policy has a further node in quarantine, and a silence keeps
+// another faulty node open. In a cluster, helm upgrade replaces the controller and the agents at once, so either can be first.
+func TestLiveUpgrade(t *testing.T) {
 	tier.Full(t)
 	t.Parallel()
-	for _, from := range []upgradeSource{
-		{version: "0.5.0", commit: release050, hasSilences: true},
-		{version: "0.4.0", commit: release040},
-	} {
-		for _, order := range []upgradeOrder{controllerFirst, agentsFirst} {
-			t.Run(from.version+" "+order.name, func(t *testing.T) { upgradeWithQuarantine(t, from, order) })
-		}
+	for _, order := range []upgradeOrder{controllerFirst, agentsFirst} {
+		t.Run(order.name, func(t *testing.T) {
+			u, q := newUpgradeWithQuarantine(t, release060, "up-g")
+			silenced := u.silence(u.spares[1])
+			untouched := await.All(q.untouched, u.keepsSilence(silenced.name))
+			u.across(order.first, await.All(u.startWork(), untouched))
+			u.across(order.second, await.All(u.continueWork(), untouched))
+			u.finishWork()
+			u.across(nil, untouched)
+			u.service(q)
+			u.endSilence(silenced)
+		})
 	}
 }
 
-func upgradeWithQuarantine(t *testing.T, from upgradeSource, order upgradeOrder) {
-	spares := []string{"up-f"}
-	if from.hasSilences {
-		spares = append(spares, "up-g")
-	}
+// TestPausedUpgrade follows the procedure for releases before 0.6.0, from 0.4.0 with a node in quarantine. Work that is requested
+// during the pause starts only after the resume.
+func TestPausedUpgrade(t *testing.T) {
+	tier.Full(t)
+	t.Parallel()
+	u, q := newUpgradeWithQuarantine(t, release040)
+	plugin, err := programs.ReleasedPlugin(t.Context(), u.release)
+	must.NoError(t, err)
+	u.runPlugin(plugin, "pause", "--all", "--reason=upgrade", "--yes")
+	u.runPlugin(plugin, "reboot", u.early, "--reason=firmware", "--yes")
+	waits := await.All(u.repairIs(u.early, "Waiting"), u.hasRun(u.early, nil, 0), u.TakesPods(u.early, true))
+	u.across(half{upgradeChart, upgradeAgents, upgradeController}, await.All(waits, q.untouched))
+	u.fettle("resume", "--all", "--yes")
+	u.across(nil, await.All(u.repairIs(u.early, "Succeeded reboot=Succeeded"), u.hasRun(u.early, nil, 1), u.TakesPods(u.early, true), q.untouched))
+	u.service(q)
+}
+
+// quarantinedNode is a node that the shipped policy has quarantined before the upgrade.
+type quarantinedNode struct {
+	node    *stack.Node
+	history *nodeHistory
+	// closed checks the quarantine and the taint. untouched also checks that the node has not rebooted.
+	closed, untouched await.Check
+}
+
+// newUpgradeWithQuarantine starts a release, and quarantines its first spare. It adds the other spares.
+func newUpgradeWithQuarantine(t *testing.T, release string, otherSpares ...string) (*liveUpgrade, *quarantinedNode) {
 	log := fakenvml.NewHost(t).NewKernelLog()
 	u := newLiveUpgrade(t, stack.Options{
-		Release:   from.commit,
-		Nodes:     spares,
+		Release:   release,
+		Nodes:     append([]string{"up-f"}, otherSpares...),
 		Binds:     []machines.Bind{{Source: log.Path, Target: "/srv/kmsg"}},
 		HelmFlags: []string{"--set=repairPolicy.spec.mode=Automatic,repairPolicy.spec.verify.soak=1s"},
 	})
 	node := u.Node(u.spares[0])
 	opened := u.quarantine(node, log)
 	closed := await.All(u.keepsQuarantine(opened), u.TakesPods(node.Name, false), u.Tainted(node.Name, serviceTaint, true))
-	untouched := await.All(closed, u.hasRun(node.Name, nil, 0))
-	history := u.watchNodesWith(t, "kubernetes.io/hostname="+node.Name)
-	var silenced *silencedNode
-	if from.hasSilences {
-		silenced = u.silence(u.spares[1])
-		untouched = await.All(untouched, u.keepsSilence(silenced.name))
+	return u, &quarantinedNode{
+		node: node, history: u.watchNodesWith(t, "kubernetes.io/hostname="+node.Name),
+		closed: closed, untouched: await.All(closed, u.hasRun(node.Name, nil, 0)),
 	}
+}
 
-	u.across(order.first, await.All(u.startWork(), untouched))
-	u.across(order.second, await.All(u.continueWork(), untouched))
-	u.finishWork()
-	u.across(nil, untouched)
-
+// service returns the quarantined node to service after the upgrade, as a technician does.
+func (u *liveUpgrade) service(q *quarantinedNode) {
+	t := u.t
+	node := q.node
 	// The technician's power cycle empties the kernel log. The new agent must remember the fault that the old one found.
 	must.NoError(t, node.StopAgent(t.Context()))
 	node.Machine.Kill()
 	must.NoError(t, node.Machine.PowerOn(t.Context()))
-	u.across(nil, await.All(closed, u.awaitsRelease(node.Name)))
+	u.across(nil, await.All(q.closed, u.awaitsRelease(node.Name)))
 	ticket := u.fettle("ticket", node.Name)
 	for _, want := range []string{"HardwareError", machineCheck, "kubectl fettle release " + node.Name} {
 		if !strings.Contains(ticket, want) {
 			t.Errorf("the ticket lacks %q:\n%s", want, ticket)
 		}
 	}
-	history.assertNoUncordon(t)
+	q.history.assertNoUncordon(t)
 
 	u.fettle("release", node.Name, "--yes", "--wait", "--timeout=5m")
 	u.across(nil, await.All(u.TakesPods(node.Name, true), u.Tainted(node.Name, serviceTaint, false), u.hasRun(node.Name, nil, 1)))
-
-	if from.hasSilences {
-		u.endSilence(silenced)
-	}
 }
 
 // silencedNode is a faulty node, with its history since a silence opened it.

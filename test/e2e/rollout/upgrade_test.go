@@ -20,13 +20,11 @@ import (
 	"github.com/fettle-dev/fettle/test/await"
 	"github.com/fettle-dev/fettle/test/e2e/stack"
 	"github.com/fettle-dev/fettle/test/must"
-	"github.com/fettle-dev/fettle/test/tier"
 )
 
 const (
-	release020 = "05541c18"
 	release040 = "704b3b14"
-	release050 = "44fdc58c"
+	release060 = "c6275df4"
 	// bootLog gets a line at every boot.
 	bootLog     = "/var/lib/boots"
 	bootLogUnit = "[Service]\nType=oneshot\nExecStart=/bin/sh -c 'echo boot >> " + bootLog + "'\n[Install]\nWantedBy=multi-user.target\n"
@@ -39,7 +37,7 @@ spec:
   nodeSelector: {}
   mode: Automatic
   verify: {soak: 1s, probation: 0s}
-  limits: {maxActive: 2, maxPerHour: 10, maxQuarantined: 5, storm: {atLeast: 5}}
+  limits: {maxActive: 2, maxPerHour: 10}
   rules:
   - name: cni
     when: [{reasons: [CNIConfigInvalid]}]
@@ -58,25 +56,9 @@ type upgradeOrder struct {
 type half []func(*liveUpgrade)
 
 var (
-	controllerFirst   = upgradeOrder{"controller first", half{upgradeChart, upgradeController}, half{upgradeAgents}}
-	agentsFirst       = upgradeOrder{"agents first", half{upgradeChart, upgradeAgents}, half{upgradeController}}
-	agentsBeforeChart = upgradeOrder{"agents before the chart", half{upgradeAgents}, half{upgradeChart, upgradeController}}
+	controllerFirst = upgradeOrder{"controller first", half{upgradeChart, upgradeController}, half{upgradeAgents}}
+	agentsFirst     = upgradeOrder{"agents first", half{upgradeChart, upgradeAgents}, half{upgradeController}}
 )
-
-// TestLiveUpgrade upgrades a cluster of 0.2.0 in two halves. During each, a stage of a rollout runs and a repair is
-// open. Between them, with mixed versions, work finishes and further work starts.
-func TestLiveUpgrade(t *testing.T) {
-	tier.Full(t)
-	t.Parallel()
-	for _, order := range []upgradeOrder{controllerFirst, agentsFirst, agentsBeforeChart} {
-		t.Run(order.name, func(t *testing.T) {
-			u := newLiveUpgrade(t, stack.Options{Release: release020})
-			u.across(order.first, u.startWork())
-			u.across(order.second, u.continueWork())
-			u.finishWork()
-		})
-	}
-}
 
 // liveUpgrade is a fleet whose names are the three nodes of a rollout. Two more nodes are repaired.
 type liveUpgrade struct {
