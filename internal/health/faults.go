@@ -101,7 +101,7 @@ func (e *Engine) Release(selected func(fettlev1alpha1.HostFault) bool, at time.T
 	return ended
 }
 
-// restoreRecord loads the faults of a snapshot. Releases before 0.5.0 saved only the last result of each check, and the faults of
+// restoreRecord loads the faults of a snapshot. One from before 0.5.0 has only the last result of each check, and the faults of
 // hardware that it hid.
 func (e *Engine) restoreRecord(snapshot Snapshot, at time.Time) {
 	e.record.faults = slices.Clone(snapshot.Faults)

@@ -64,7 +64,7 @@ func (r *Record) isSilenced(c *Check, found Result, fault fettlev1alpha1.HostFau
 	return r.hasSilence(c, fault, at) || slices.ContainsFunc(r.faults, wasSilenced)
 }
 
-// hasCodes reports whether an entry has all of these codes. One of an earlier release has none, and stands for all.
+// hasCodes reports whether an entry has all of these codes. A stored one without codes stands for all.
 func (f *Fault) hasCodes(codes fettlev1alpha1.FaultCodes) bool {
 	return len(f.Codes) == 0 || len(mergeCodes(f.Codes, codes)) == len(f.Codes)
 }

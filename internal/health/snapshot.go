@@ -52,7 +52,7 @@ type SavedCheck struct {
 	Changes []Change `json:"changes,omitempty"`
 	// Flapping is the result at which a flapping check is held.
 	Flapping *SavedResult `json:"flapping,omitempty"`
-	// Fault and ServiceFault are the faults of hardware that releases before 0.5.0 saved instead of Snapshot.Faults.
+	// Fault and ServiceFault are the faults of hardware in a snapshot from before 0.5.0, which has no Faults.
 	Fault        SavedResult `json:"fault,omitzero"`
 	ServiceFault SavedResult `json:"serviceFault,omitzero"`
 }

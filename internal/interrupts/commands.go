@@ -16,7 +16,7 @@ type Command struct {
 	// Service is the full name of the unit that must be up afterwards, or empty.
 	Service string
 	// Pattern is set instead of Service if the command restarts all units that match it. Validation rejects patterns,
-	// but work that an earlier release accepted may have them.
+	// but stored work may have them.
 	Pattern string
 	// Tolerated lists the exit codes other than 0 that count as success.
 	Tolerated []int

@@ -34,7 +34,7 @@ const (
 type Reboot struct {
 	// ID identifies the request.
 	ID string `json:"id"`
-	// Admission is the admission that permits the reboot. It is empty in records of older agents.
+	// Admission is the admission that permits the reboot. A stored record may lack it.
 	Admission string `json:"admission,omitempty"`
 	// BootID is the host's boot ID when the intent was recorded.
 	BootID string `json:"bootIDBefore"`
@@ -168,7 +168,7 @@ func (r Reboot) Used(admission string) bool {
 	return r.Phase != "" && r.Phase != Intended && r.admission() == admission
 }
 
-// admission returns the admission of the record. For records of older agents it is taken from the ID.
+// admission returns the admission of the record. For a stored record without one, it is taken from the ID.
 func (r Reboot) admission() string {
 	if r.Admission != "" {
 		return r.Admission

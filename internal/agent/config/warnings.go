@@ -6,8 +6,8 @@ import (
 	"github.com/fettle-dev/fettle/internal/labelsets"
 )
 
-// Warnings describes settings that are valid but probably unintended. They are not errors, because an agent must keep
-// starting with a file that an earlier release accepted.
+// Warnings describes settings that are valid but probably unintended. They are not errors, because an agent that
+// does not start reports no faults.
 func (c Config) Warnings() (all []string) {
 	warn := func(key string, amount Quantity) {
 		if amount != "" && amount.Value() < 1<<20 {

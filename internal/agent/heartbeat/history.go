@@ -18,7 +18,7 @@ const maxAttempted = 8
 // the process dies, the next process finds it here.
 type holderHistory struct {
 	// Node is the node name that the identities belong to. After a host is renamed they do not apply, because the new
-	// name's Lease has a different holder. It is empty in files from older agents.
+	// name's Lease has a different holder. A stored file may lack it.
 	Node      string   `json:"node,omitempty"`
 	Confirmed string   `json:"confirmed,omitempty"`
 	Attempted []string `json:"attempted,omitempty"`

@@ -38,7 +38,7 @@ type Entry struct {
 	// To is 0 while the outage lasts.
 	To int64 `json:"to,omitempty"`
 	Why
-	// Work names the NodeWright and its version, for RolloutFailed. Controllers up to 0.5.0 drop it.
+	// Work names the NodeWright and its version, for RolloutFailed.
 	Work string `json:"work,omitempty"`
 }
 

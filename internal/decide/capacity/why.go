@@ -50,7 +50,7 @@ var (
 	Updating = Why{Rollout, "WorkInProgress"}
 	// RolloutFailed is a node on which the work of a rollout has failed.
 	RolloutFailed = Why{Rollout, "WorkFailed"}
-	// WorkFailed is a node on which a requested Maintenance has failed. Up to 0.5.0, it was also recorded for RolloutFailed.
+	// WorkFailed is a node on which a requested Maintenance has failed. In logs of 0.5.0 and before, it also stands for RolloutFailed.
 	WorkFailed = Why{Fault, "WorkFailed"}
 	// unknownMaintenance is the cordon of a Maintenance that is missing or not read yet.
 	unknownMaintenance = Why{Request, ReasonOther}

@@ -141,7 +141,7 @@ func (v *view) endQuarantine(reason fettlev1alpha1.ReleaseReason) {
 	}
 }
 
-// ReleaseReasonOf returns why a quarantine has ended, or "" if the Maintenance has none that has. Earlier releases stored no reason.
+// ReleaseReasonOf returns why a quarantine has ended, or "" if the Maintenance has none that has. A stored status may lack the reason.
 func ReleaseReasonOf(m *fettlev1alpha1.Maintenance) fettlev1alpha1.ReleaseReason {
 	switch s := &m.Status; {
 	case s.ReleaseTime == nil:

@@ -100,7 +100,7 @@ func HasOtherWork(m *fettlev1alpha1.Maintenance, history []*fettlev1alpha1.Maint
 // recheck starts or continues the verification of a quarantined node.
 func (v *view) recheck() bool {
 	switch admission := v.m.Status.Admission; {
-	case admission == nil && ReleasePending(v.m): // an earlier release has dropped the baseline
+	case admission == nil && ReleasePending(v.m): // a stored quarantine may lack its baseline
 		v.m.Status.Admission = v.newAdmission()
 		v.m.Status.Admission.ID = string(firstUID(v.m))
 		return true

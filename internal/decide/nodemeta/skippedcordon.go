@@ -13,7 +13,7 @@ import (
 // Karpenter launches another node for each new one that is cordoned, and that node needs the same work. So one of Fettle's taints
 // takes the place of the cordon until Karpenter has initialized the node.
 
-// skippedPrefix, followed by the key of that taint, is then the value of CordonRecord. Earlier releases cordon such a node.
+// skippedPrefix, followed by the key of that taint, is then the value of CordonRecord.
 const skippedPrefix = "taint:"
 
 // maxUncordonedDrain limits a drain without a cordon. A pod that tolerates the taint can return after each eviction.

@@ -50,7 +50,7 @@ func Withdraws(node *corev1.Node, pods []corev1.Pod, substitutes []*corev1.Pod) 
 }
 
 // DelaysDrain reports whether the drain of an empty node still waits for its ready pods to withdraw. The wait is limited, because
-// a pod of an earlier release does not withdraw.
+// a pod that hangs does not withdraw.
 func DelaysDrain(node *corev1.Node, substitutes []*corev1.Pod, waited time.Duration) bool {
 	return len(substitutes) > 0 && view.IsReady(node) && waited < MaxWait // only a kubelet reports the result of a probe
 }

@@ -123,7 +123,7 @@ func Compile(rule *readinessv1alpha1.NodeReadinessRule) (*Rule, error) {
 // ErrInvalidTaint is returned by Compile for a taint that the API server would reject on a Node.
 var ErrInvalidTaint = errors.New("invalid taint")
 
-// validateTaints checks what an older CRD may have accepted. All rules share one write per node, so one invalid taint
+// validateTaints does not rely on the CRD, which may be another project's. All rules share one write per node, so one invalid taint
 // would block the others.
 func validateTaints(taints []Taint) error {
 	for _, t := range taints {

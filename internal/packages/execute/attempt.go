@@ -55,6 +55,6 @@ type PackageCopy struct {
 	Digest   string          `json:"digest"`
 	// Pinned is the value of image.Image.Pinned.
 	Pinned string `json:"pinned,omitempty"`
-	// Repository is the repository of the image. It is empty in files of older agents.
+	// Repository is the repository of the image. A stored file may lack it.
 	Repository string `json:"repository,omitempty"`
 }

@@ -39,8 +39,8 @@ func (s *execution) saveSpec() {
 	s.Reach(SpecSaved)
 }
 
-// loadSpec restores the settings of an attempt that an earlier process started. If they are missing, for example
-// because an older agent started it, the current plan applies.
+// loadSpec restores the settings of an attempt that an earlier process started. If they are not stored, the current plan
+// applies.
 func (s *execution) loadSpec(a Attempt) {
 	var spec attemptSpec
 	err := statefile.Read(s.specPath(a), specFormat, &spec)

@@ -25,7 +25,7 @@ type nodeWrightState struct {
 	UID string `json:"uid"`
 	// Node is the Work.Node that was last reconciled.
 	Node string `json:"node,omitempty"`
-	// Boot is the boot in which Host was last updated. It is empty in files of older agents.
+	// Boot is the boot in which Host was last updated. A stored file may lack it.
 	Boot string `json:"boot,omitempty"`
 	// Host is the state of the packages.
 	Host stages.Host `json:"host"`

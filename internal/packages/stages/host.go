@@ -79,7 +79,7 @@ type Interruption struct {
 	// Failures counts the consecutive failures. LastFailure is the time of the latest.
 	Failures    int
 	LastFailure time.Time
-	// Bounds are the limits for all attempts together. They are nil if an older agent started the interrupt.
+	// Bounds are the limits for all attempts together. A stored interrupt may lack them.
 	Bounds *Bounds `json:",omitempty"`
 	// Boot and Began are the boot ID and the uptime at which the timeout in Bounds started. The timeout restarts after
 	// a reboot.

@@ -170,7 +170,7 @@ type Bounds struct {
 	Timeout time.Duration
 }
 
-// limitsOr returns the limits in b, or the plan's limits if b is nil. State that an older agent stored has no Bounds.
+// limitsOr returns the limits in b, or the plan's limits if b is nil. Stored state may lack them.
 func (b *Bounds) limitsOr(limits Limits) Limits {
 	if b == nil {
 		return limits

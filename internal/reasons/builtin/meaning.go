@@ -7,7 +7,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/reasons"
 )
 
-// ClassOf returns what a check means for jobs, or "" if it has no result. Agents before 0.5.0 publish no class.
+// ClassOf returns what a check means for jobs, or "" if it has no result. Checks that were stored before 0.5.0 have no class.
 func ClassOf(c fettlev1alpha1.HostCheck) reasons.Class {
 	if c.Class != "" {
 		return c.Class

@@ -14,7 +14,7 @@ func WithConditions(s, stored fettlev1alpha1.HostWorkStatus, work *fettlev1alpha
 	state := hostWorkState(s, &work.Spec)
 	s.ObservedGeneration = stored.ObservedGeneration
 	s.Conditions = stored.Conditions
-	// An earlier agent has stored no generation, and that reads as done.
+	// A stored status without a generation reads as done.
 	readsRight := state.IsInProgress()
 	if stored.ObservedGeneration == 0 {
 		readsRight = state == progress.State{}

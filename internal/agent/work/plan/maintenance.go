@@ -19,8 +19,8 @@ const Format = fettlev1alpha1.MaintenanceFormat
 // the interrupt.
 const interruptVersion = "0"
 
-// isMaintenance reports whether the item is a step of a Maintenance. The name decides, because an older agent drops the
-// field Maintenance from the cached spec.
+// isMaintenance reports whether the item is a step of a Maintenance. The name decides, because a stored spec cache
+// may lack the field Maintenance.
 func (w WorkItem) isMaintenance() bool { return w.Planned.NodeWright == fettlev1alpha1.MaintenanceWork }
 
 // IsMaintenance reports whether n is a step of a Maintenance.

@@ -191,7 +191,7 @@ func (n NodeWright) has(name string) bool {
 // lastNote returns the last note of a package as the cluster may read it. The message ends with the last output of the step, and
 // fits into maxPackageMessage.
 func (n NodeWright) lastNote(name string, p runner.Progress) execute.Note {
-	last := n.Work.Packages[name].Redact(p.Notes[name]) // an older agent stored it without redaction
+	last := n.Work.Packages[name].Redact(p.Notes[name]) // a stored note may lack the redaction
 	if tail := health.Normalise(lastBytes(oneLine(last.Tail), maxTail)); tail != "" {
 		const label = "; last output: "
 		tail = lastBytes(tail, maxTail) // normalising can make invalid bytes longer

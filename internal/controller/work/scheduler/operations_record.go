@@ -91,8 +91,8 @@ func (p *pass) operationRecord(op *fettlev1alpha1.Operation) operationRecord {
 	return r
 }
 
-// writeRecord writes the record of an Operation, and the status of a finished one that has lost it or that an earlier release
-// wrote. op may share memory with the cache.
+// writeRecord writes the record of an Operation, and the status of a finished one that has lost it or lacks its conditions.
+// op may share memory with the cache.
 func (p *pass) writeRecord(ctx context.Context, op *fettlev1alpha1.Operation, r operationRecord) error {
 	if value := record.Encode(r); op.Annotations[fettlev1alpha1.RecordAnnotation] != value {
 		updated := op.DeepCopy()
