@@ -64,7 +64,7 @@ func Check(ctx context.Context, files []cli.File) Result {
 		switch {
 		case errors.As(err, &each):
 			for _, e := range each {
-				r.Errors = append(r.Errors, e.String())
+				r.Errors = append(r.Errors, explainRemoved(e).String())
 			}
 		case err != nil:
 			r.Errors = append(r.Errors, err.Error())
