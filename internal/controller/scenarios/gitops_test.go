@@ -10,6 +10,8 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/meta"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -210,6 +212,18 @@ func TestGitOpsResultOfRepairPolicy(t *testing.T) {
 		p.settlesAs(name, gitops.Failed)
 		p.patch(name, "{nodeSelector: {matchExpressions: null}}")
 		p.settlesAs(name, gitops.Current)
+
+		// A policy that is stored as halted must not fail the upgrade that waits for it.
+		p.leader.Stop()
+		policy := &fettlev1alpha1.RepairPolicy{}
+		must.NoError(p.t, p.Client.Get(p.t.Context(), client.ObjectKey{Name: p.name}, policy))
+		for conditionType, reason := range map[string]string{"Halted": "TooManyFailures", "Stalled": "Halted"} {
+			meta.SetStatusCondition(&policy.Status.Conditions, metav1.Condition{Type: conditionType, Status: metav1.ConditionTrue, Reason: reason, Message: "failed repairs in a row: 3"})
+		}
+		must.NoError(p.t, p.Client.Status().Update(p.t.Context(), policy))
+		must.NoError(p.t, p.reads(name, gitops.Failed)(p.t.Context()))
+		p.leader = p.f.startController(p.t)
+		p.settlesAs(name, gitops.Current, p.shows(name, readyReason, "Paused"))
 	})
 }
 
