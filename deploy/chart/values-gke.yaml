@@ -16,7 +16,7 @@ repairPolicy:
           provider: {label: cloud.google.com/fault-behavior, value: unspecified, faultAnnotation: cloud.google.com/fault-description}
     gpu-row-remap:
       steps: [{reboot: {}}, *report]
-    # These rules exist with hardwareService.enabled. The first two let jobs finish.
+    # The next two rules let jobs finish.
     service-part:
       steps: [*report]
     service-reboot:

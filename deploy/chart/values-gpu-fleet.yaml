@@ -4,10 +4,6 @@
 exampleRules:
   enabled: true
 
-# Also act on hardware that needs service, such as a failed fan.
-hardwareService:
-  enabled: true
-
 repairPolicy:
   spec:
     # With Approve, each repair waits for `kubectl fettle repairs approve`.

@@ -20,7 +20,7 @@ repairPolicy:
         - *replace
     gpu-row-remap:
       steps: [{reboot: {}}, *replace]
-    # These rules exist with hardwareService.enabled. The first two let jobs finish.
+    # The next two rules let jobs finish.
     service-part:
       steps: [*replace]
     service-reboot:

@@ -198,7 +198,7 @@ repairPolicy:
       - name: runtime
         when: [{reasons: [RuntimeUnreachable, RuntimeNotReady, RuntimeFailing], for: 2m}]
         steps: [{restartUnits: {units: [container-runtime]}}, {reboot: {}}]
-      # The remaining rules are for nodes that need service; see hardwareService.
+      # The remaining rules are for nodes that need service.
       - name: service-part
         when:
           - {reasons: [FanFailed, PowerSupplyFailed, GPUOverheating, GPUPowerBrake], for: 5m}
@@ -244,18 +244,12 @@ repairPolicy:
           - {reasons: [SystemFilesystemFailed], for: 2m}
         finishJobs: true
         steps: [{reboot: {}}]
-    # With hardwareService, both of these default to true.
+    # Both of these default to true.
     # quarantine:
     #   # Drains a quarantined node after its jobs, or at once if it is broken.
     #   drain: true
     #   # Verifies and returns a node when its faulty part has been replaced.
     #   autoRelease: true
-
-# Whether exampleRules.enabled and repairPolicy.spec.mode also cover hardware that needs service. If false, the rule
-# hardware-service stays in dry run, the default repair rules lack service-* and gpu-device-plugin, and gpu-row-remap is Planned.
-hardwareService:
-  # If unset, it is true after a first `helm install`, and an upgrade does not change it. `helm template` and Argo CD need the value.
-  enabled: null
 
 packages:
   # Lets packages use Secrets and ConfigMaps of fettle-system in their env.

@@ -190,7 +190,7 @@ spec:
         variables.changed.all(k, k == 'releaseRequests' || k == 'released' && !variables.new.spec.?cancelled.orValue(false))
       reason: Forbidden
       message: you may only release a node with verification; to force, cancel or approve, ask someone with the role fettle-on-call
-    # An earlier release would cancel a hold.
+    # A release before that phase would cancel a hold.
     - expression: size(variables.changed) == 0 || variables.old.?status.?phase.orValue('') in ['OnHold', 'Quarantined']
       reason: Forbidden
       message: you may release only a Maintenance that is OnHold or Quarantined; wait for that, or ask someone with the role fettle-on-call

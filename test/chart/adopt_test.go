@@ -23,7 +23,8 @@ func TestAdoptsReleasedManifests(t *testing.T) {
 		must.NoError(t, c.Apply(t.Context(), "../../deploy/crds", "../../deploy/nodewright"))
 		must.NoError(t, c.Apply(t.Context(), "testdata/fb65a5d.yaml", "../../deploy/examples"))
 		c.create(t, "{apiVersion: fettle.dev/v1alpha1, kind: FleetPolicy, metadata: {name: default}, spec: {disruption: {maxUnavailable: 2}}}")
-		c.kubectl(t, "patch", "configmap", "nodeagent-config", "--namespace=fettle-system", `--patch={"data":{"nodeagent.yaml":"log: {level: debug}"}}`)
+		c.editConfig(t, "nodeagent.yaml", "log: {level: debug} # mine\r\nwork: {images: {maxEntries: 2000000}}\r\n")
+		c.editConfig(t, "monitor.json", "{}\n")
 		const objects = "daemonset/nodeagent deployment/controller serviceaccount/nodeagent nodereadinessrule/network-ready"
 		uids := func() string {
 			return c.kubectl(t, append([]string{"get", "--namespace=fettle-system", "--output=jsonpath={.items[*].metadata.uid}"}, strings.Fields(objects)...)...)
@@ -40,7 +41,7 @@ func TestAdoptsReleasedManifests(t *testing.T) {
 		c.expect(t, "deployment/controller", "{..tolerations[*].key}",
 			"node.kubernetes.io/not-ready node.kubernetes.io/unreachable node-role.kubernetes.io/control-plane CriticalAddonsOnly")
 		c.expect(t, "deployment/controller", "{..tolerations[*].operator}", "Exists Exists Exists Exists")
-		c.expect(t, "configmap/nodeagent-config", `{.data.nodeagent\.yaml}`, "log:\n  level: debug")
+		c.expect(t, agentConfig, configFile+` {.data.monitor\.json}`, "log:\n  level: debug\nwork:\n  images:\n    maxEntries: 2000000 {}")
 		c.expect(t, "fleetpolicy/default", "{.spec.disruption.maxUnavailable}{.spec.healthGate}", "2")
 		c.expect(t, "nodereadinessrules", "{.items[*].spec.dryRun}", "false false false false false")
 		c.expect(t, rulesCRD, `{.metadata.annotations.meta\.helm\.sh/release-name}`, "fettle")
@@ -163,5 +164,18 @@ func TestAdoptsWhatItCreatesAgain(t *testing.T) {
 		c.upgradeAsAdvised(t, "--set=repairPolicy.create=true,exampleRules.create=true", enforceAll)
 		c.expectBudgetAndMode(t, "10% Automatic")
 		c.expect(t, networkRule, "{.spec.dryRun}", "false")
+
+		c.editSpec(t, fleetPolicy, "disruption: {maxUnavailable: 2}")
+		if c.helm.V3 {
+			c.upgradeAsAdvised(t, "--set=fleetPolicy.create=true")
+		} else {
+			c.failedUpgrade(t, "conflict", "--set=fleetPolicy.create=true")
+		}
+		c.expectBudgetAndMode(t, "2 Automatic")
+
+		const ownRules = `--set-json=repairPolicy.spec.rules=[{"name":"mine","when":[{"reasons":["FanFailed"]}],"steps":[{"reboot":{}}]}]`
+		expectTexts(t, c.runHelm(t, "get", "notes", "fettle"), false, "no rule with finishJobs")
+		c.upgrade(t, ownRules, "--set=fleetPolicy.create=false")
+		expectTexts(t, c.runHelm(t, "get", "notes", "fettle"), true, "no rule with finishJobs")
 	})
 }

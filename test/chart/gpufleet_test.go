@@ -15,6 +15,9 @@ const (
 	fleetValues = "--values=" + fleetFile
 	setRule     = "--set=exampleRules.ruleOverrides."
 	gpuRule     = "nodereadinessrule/gpu-hardware"
+	serviceRule = "nodereadinessrule/hardware-service"
+	ruleLimits  = "{.spec.maxTainted}/{.spec.limitPerFault}"
+	enforceAll  = "--set=exampleRules.enabled=true,repairPolicy.spec.mode=Automatic"
 )
 
 func (c *cluster) expectGPUFleet(t *testing.T) {
@@ -58,23 +61,12 @@ func testRuleOverrides(t *testing.T, c *cluster, apply func(t *testing.T, flags 
 	c.expect(t, "nodereadinessrule/storage-bootstrap", "{.spec.enforcementMode} {.spec.regateOnReboot} "+ruleLimits, "continuous true /true")
 }
 
-func TestGPUFleetValuesFromOtherStates(t *testing.T) {
+func TestGPUFleetValuesInFirstInstall(t *testing.T) {
 	tier.Full(t)
-	t.Parallel()
-	for name, reach := range map[string]func(*testing.T, *cluster){
-		"first install": func(t *testing.T, c *cluster) { c.upgrade(t, fleetValues) },
-		"a release that remembers hardwareService as off": func(t *testing.T, c *cluster) {
-			c.upgrade(t, setService+"false")
-			c.runHelm(t, "upgrade", "fettle", c.helm.Chart, "--reset-values", fleetValues)
-		},
-	} {
-		t.Run(name, func(t *testing.T) {
-			onEachHelm(t, func(t *testing.T, c *cluster) {
-				reach(t, c)
-				c.expectGPUFleet(t)
-			})
-		})
-	}
+	onEachHelm(t, func(t *testing.T, c *cluster) {
+		c.upgrade(t, fleetValues)
+		c.expectGPUFleet(t)
+	})
 }
 
 // The tests of the schedulers use the example.

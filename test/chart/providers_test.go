@@ -35,7 +35,7 @@ func TestProvidersGetEveryFaultyPart(t *testing.T) {
 	for _, file := range files {
 		path, err := filepath.Abs(file)
 		must.NoError(t, err)
-		out, err := render(t, "--values="+path, setService+"true", "--show-only=templates/optional/repairpolicy.yaml")
+		out, err := render(t, "--values="+path, "--show-only=templates/optional/repairpolicy.yaml")
 		must.NoError(t, err)
 		for _, rule := range decode[fettlev1alpha1.RepairPolicy](t, out).Spec.Rules {
 			needsPart := slices.ContainsFunc(rule.When, endsInPart)

@@ -65,15 +65,15 @@ func TestOtherWaysToInstall(t *testing.T) {
 	// Most objects are the same in every case, and the large CRDs are slow to validate.
 	validated := map[string]bool{}
 	for name, tc := range map[string]struct{ flag, want string }{
-		"GPUs on every node":         {"--set-json=gpu.nodeLabels=[]", "hostPID: true"},
-		"commands on the host":       {"--set=agent.hostCommands=true", "FSETID, SYS_CHROOT]"},
-		"the host network":           {"--set=controller.hostNetwork=true", "maxSurge: 0"},
-		"the Skyhook CRDs":           {"--set=crds.skyhook=true", "name: skyhooks.skyhook.nvidia.com"},
-		"values of an earlier chart": {"--set=packagePolicy=null,repairPolicy=null,controller.medik8sLeases=null", "name: controller-leases.fettle.dev"},
-		"token audiences":            {"--set=agent.tokenAudiences={https://a.example}", `"[\"https://a.example\"]"`},
-		"no node selector":           {"--set=agent.nodeSelector=null", "kind: DaemonSet"},
-		"OpenShift":                  {"--api-versions=security.openshift.io/v1", "system:openshift:scc:privileged"},
-		"a subset of the pool":       {"--set=agent.nodeSelector.pool=gpu", "matchLabels:\n      pool: gpu"},
+		"GPUs on every node":   {"--set-json=gpu.nodeLabels=[]", "hostPID: true"},
+		"commands on the host": {"--set=agent.hostCommands=true", "FSETID, SYS_CHROOT]"},
+		"the host network":     {"--set=controller.hostNetwork=true", "maxSurge: 0"},
+		"the Skyhook CRDs":     {"--set=crds.skyhook=true", "name: skyhooks.skyhook.nvidia.com"},
+		"values that are null": {"--set=packagePolicy=null,repairPolicy=null,controller.medik8sLeases=null", "name: controller-leases.fettle.dev"},
+		"token audiences":      {"--set=agent.tokenAudiences={https://a.example}", `"[\"https://a.example\"]"`},
+		"no node selector":     {"--set=agent.nodeSelector=null", "kind: DaemonSet"},
+		"OpenShift":            {"--api-versions=security.openshift.io/v1", "system:openshift:scc:privileged"},
+		"a subset of the pool": {"--set=agent.nodeSelector.pool=gpu", "matchLabels:\n      pool: gpu"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			out, err := render(t, tc.flag)
@@ -96,7 +96,7 @@ func TestOtherWaysToInstall(t *testing.T) {
 	t.Run("the values and the patch of the GPU test give the same rules", func(t *testing.T) {
 		const recipe = "../../examples/gpu-test/after-repair"
 		patched := c.kubectl(t, "patch", repairPolicy, "--type=json", "--patch-file="+recipe+".yaml", "--dry-run=server", "--output=jsonpath={.spec}")
-		out, err := render(t, setService+"true", "--values="+recipe+"-values.yaml", "--show-only=templates/optional/repairpolicy.yaml")
+		out, err := render(t, "--values="+recipe+"-values.yaml", "--show-only=templates/optional/repairpolicy.yaml")
 		must.NoError(t, err)
 		must.NoError(t, c.Apply(t.Context(), write(t, out)))
 		c.expect(t, repairPolicy, "{.spec}", patched)
@@ -141,7 +141,7 @@ func TestMonitoringValues(t *testing.T) {
 	const on, crds = "--set=monitoring.enabled=true", "--api-versions=monitoring.coreos.com/v1/PodMonitor,monitoring.coreos.com/v1/PrometheusRule"
 	for name, tc := range map[string]struct{ flags, with, without []string }{
 		"off by default":     {flags: []string{crds}, without: []string{"monitoring.coreos.com", "fettle-prometheus", "fettle-dashboards", "9190", "9442"}},
-		"an earlier release": {flags: []string{"--set=monitoring=null"}, with: []string{"kind: DaemonSet"}, without: []string{"9190"}},
+		"null":               {flags: []string{"--set=monitoring=null"}, with: []string{"kind: DaemonSet"}, without: []string{"9190"}},
 		"operator forced on": {flags: []string{on, "--set=monitoring.operator=true"}, with: []string{"kind: PodMonitor", "kind: PrometheusRule"}},
 		"operator forced off": {
 			flags: []string{on, crds, "--set=monitoring.operator=false"}, with: []string{"name: fettle-prometheus"}, without: []string{"monitoring.coreos.com"},

@@ -41,6 +41,10 @@ func TestRenderedValues(t *testing.T) {
 			"keep-crds.fettle.dev", "old-prometheus", "45s", ":10262", "old_metric", ":10263", "old-team", "for: 7h", "example.com/old#",
 			"old-grafana", "old-folder", "activeDeadlineSeconds: 240",
 		}},
+		"quarantines drain and end by default": {with: []string{"quarantine:\n    autoRelease: true\n    drain: true\n"}},
+		"false and null turn that off": {
+			flags: []string{"--set=repairPolicy.spec.quarantine.drain=false,repairPolicy.spec.quarantine.autoRelease=null"}, with: []string{"quarantine:\n    drain: false\n"},
+		},
 		"no CRDs":                   {flags: []string{"--set=crds.enabled=false,crds.skyhook=true", "--include-crds"}, without: []string{"kind: CustomResourceDefinition"}},
 		"OpenShift":                 {flags: []string{openShift}, with: []string{"address=:9439", "targetPort: 9439", "containerPort: 9439"}, without: []string{"9443"}},
 		"another port on OpenShift": {flags: []string{openShift, "--set=controller.webhookPort=9500"}, with: []string{"targetPort: 9500"}, without: []string{"9439"}},

@@ -13,7 +13,7 @@ var (
 	advisedCommand = regexp.MustCompile(`(?m)^    kubectl (.*?)(?: --patch='([^']*)')?$`)
 )
 
-// Advice is what the chart asks of a user before it adopts existing objects.
+// Advice is what the chart asks of a user before it adopts existing objects or drops a removed setting.
 type Advice struct {
 	// Values is YAML.
 	Values string

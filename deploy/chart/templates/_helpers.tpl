@@ -72,3 +72,18 @@ variables spec and oldSpec.
     {{- if kindIs "invalid" $value }}{{ $_ := unset $ $key }}{{ else if kindIs "map" $value }}{{ include "fettle.dropNulls" $value }}{{ end }}
   {{- end }}
 {{- end }}
+
+{{/* fettle.getPath renders a field as JSON, "unset" if its parent lacks it, or nothing without a parent. Its argument is (list MAPPING PATH). */}}
+{{- define "fettle.getPath" }}
+  {{- $parent := first . }}
+  {{- $keys := splitList "." (last .) }}
+  {{- range initial $keys }}{{ $parent = get ($parent | default dict) . }}{{ end }}
+  {{- if $parent }}{{ hasKey $parent (last $keys) | ternary (get $parent (last $keys) | toJson) "unset" }}{{ end }}
+{{- end }}
+
+{{/* fettle.setPath sets a field of a nested mapping. Its argument is (list MAPPING PATH VALUE). */}}
+{{- define "fettle.setPath" }}
+  {{- $value := last . }}
+  {{- range splitList "." (index . 1) | reverse }}{{ $value = dict . $value }}{{ end }}
+  {{- $_ := mergeOverwrite (first .) $value }}
+{{- end }}

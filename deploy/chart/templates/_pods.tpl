@@ -1,6 +1,6 @@
 {{/*
 These templates render what all pods share. COMPONENT stands for .Values.agent or .Values.controller. Any value can be absent,
-because --reuse-values does not add the defaults that an earlier chart lacked.
+because --reuse-values keeps the defaults with which the release was installed.
 */}}
 
 {{/* fettle.image renders the image of a container. Its argument is (list $ COMPONENT NAME). */}}

@@ -24,7 +24,6 @@ metadata:
   annotations: {{- include "fettle.keep" . | nindent 4 }}
     {{- if include "fettle.connected" . }}
     {{- /* The next revision reads these, also after an uninstall. */}}
-    fettle.dev/hardware-service: {{ include "fettle.hardwareService" . | quote }}
     {{- if not (include "fettle.lacksKind" (list . "fettle.dev/v1alpha1/RepairPolicy")) }}
     fettle.dev/objects-adopted: {{ dict "fleetPolicy" (.Values.fleetPolicy).create "repairPolicy" (.Values.repairPolicy).create
       "exampleRules" (and .Values.exampleRules.create .Values.crds.readiness) | toJson | quote }}

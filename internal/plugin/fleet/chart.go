@@ -47,8 +47,6 @@ func activateRule(rule *readinessv1alpha1.NodeReadinessRule, hints Hints) string
 		return hints.Kubectl("patch", "nodereadinessrule", rule.Name, "--type=merge", "-p", `{"spec":{"suspend":null}}`)
 	case !ofChart.DryRun: // this restores what the values give
 		return hints.Kubectl("patch", "nodereadinessrule", rule.Name, "--type=merge", "-p", `{"spec":{"dryRun":false}}`)
-	case rule.Name == "hardware-service":
-		return inValues(rule, "exampleRules.enabled=true and hardwareService.enabled=true")
 	}
 	return inValues(rule, "exampleRules.enabled=true")
 }

@@ -47,27 +47,25 @@ func TestGitStaysTheDesiredState(t *testing.T) {
 	}
 }
 
-func TestUpgradeOfReleasedChart(t *testing.T) {
+func TestUpgradeStopsForRemovedSettings(t *testing.T) {
 	c := newCluster(t)
 	c.editSpec(release, budgetInGit)
-	c.publish(c.helm.ChartAt(t, "85d8112f"))
+	c.editSpec(release, "values: {repairPolicy: {spec: {limits: {maxActive: 3, haltAfterFailures: 2}}}}")
+	c.publish(c.helm.ChartAt(t, "c6275df4"))
 	c.reconcile("1")
 	uid := c.get(fleetPolicy, "{.metadata.uid}")
-	c.editSpec(fleetPolicy, wideBudget)
 
 	c.publish(c.currentChart())
 	var advice helm.Advice
-	await.That(t, "the HelmRelease has the values that keep the edit", func() bool {
+	await.That(t, "the HelmRelease has the values that accept the change", func() bool {
 		advice = helm.AdviceIn(c.get(release, "{.status.conditions[?(@.type=='Ready')].message}"))
-		return strings.Contains(advice.Values, "100%")
+		return strings.Contains(advice.Values, "haltAfterFailures")
 	})
 	values, err := yaml.YAMLToJSON([]byte(advice.Values))
 	must.NoError(c.t, err)
 	c.editSpec(release, "values: "+string(values))
 	c.reconcile("2")
-	c.awaitField(fleetPolicy, budget, "100%")
-	c.editSpec(release, budgetInGit)
-	c.reconcile("3")
+	c.awaitField("repairpolicy/default", "{.spec.limits}", `{"maxActive":3}`)
 
 	c.uninstall()
 	c.awaitField(fleetPolicy, "{.metadata.uid} "+budget, uid+" 30%")

@@ -1,6 +1,6 @@
 {{/*
 fettle.monitoring renders the values under monitoring as YAML, with operator resolved to true or false. A part is enabled only
-if monitoring is. It repeats the defaults, because --reuse-values does not add those that an earlier chart lacked.
+if monitoring is. It repeats the defaults, which apply to a value that is null.
 */}}
 {{- define "fettle.monitoring" -}}
 {{- $values := .Values.monitoring | default dict }}

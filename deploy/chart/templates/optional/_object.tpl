@@ -29,6 +29,7 @@ spec: {{- .spec | nindent 2 }}
 {{- define "fettle.policy" }}
   {{- $kind := index . 1 }}
   {{- include "fettle.dropNulls" (last .) }}
+  {{- include "fettle.dropRemovedFields" (rest .) }}
   {{- $events := and (include "fettle.lacksKind" (list (first .) (print "fettle.dev/v1alpha1/" $kind))) "post-install,post-upgrade" }}
   {{- include "fettle.object" (dict "root" (first .) "apiVersion" "fettle.dev/v1alpha1" "kind" $kind "name" "default" "component" "controller"
     "spec" (toYaml (last .)) "events" $events) }}

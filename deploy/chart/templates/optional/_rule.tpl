@@ -1,7 +1,7 @@
 {{/* fettle.exampleRules lists the rules. With optional, a node passes while it does not have the condition. */}}
 {{- define "fettle.exampleRules" -}}
 gpu-hardware: {condition: fettle.dev/GPUHardwareHealthy, taint: readiness.k8s.io/gpu-hardware, mode: continuous, optional: true}
-hardware-service: {condition: fettle.dev/NoServiceNeeded, taint: readiness.k8s.io/hardware-service, mode: continuous, optional: true, earlierMaxTainted: 10%}
+hardware-service: {condition: fettle.dev/NoServiceNeeded, taint: readiness.k8s.io/hardware-service, mode: continuous, optional: true}
 network-ready: {condition: fettle.dev/NetworkReady, taint: readiness.k8s.io/network, mode: continuous}
 storage-bootstrap: {condition: fettle.dev/StorageReady, taint: readiness.k8s.io/storage, mode: bootstrap-only}
 {{- end }}
@@ -54,8 +54,7 @@ is (list $ NAME).
 {{- $rule := get (include "fettle.exampleRules" . | fromYaml) .name }}
 {{- $override := get ($values.exampleRules.ruleOverrides | default dict) .name | default dict | deepCopy }}
 {{- include "fettle.dropNulls" $override }}
-{{- $mode := $override.enforcementMode | default $rule.mode }}
-{{- $covered := or (ne .name "hardware-service") (include "fettle.hardwareService" .root) -}}
+{{- $mode := $override.enforcementMode | default $rule.mode -}}
 nodeSelector:
   {{- with omit ($values.agent.nodeSelector | default dict) "kubernetes.io/os" }}
   matchLabels: {{- toYaml . | nindent 4 }}
@@ -88,11 +87,9 @@ enforcementMode: {{ $mode }}
 {{- if and $values.newNodes.enabled (not $rule.optional) }}
 taintNewNodes: true
 {{- end }}
-dryRun: {{ not (and $values.exampleRules.enabled $covered) }}
+dryRun: {{ not $values.exampleRules.enabled }}
 {{- $fields := dict }}
-{{- if eq $mode "continuous" }}
-  {{- $fields = include "fettle.ruleLimits" (list .root .name ($rule.earlierMaxTainted | default "30%")) | fromYaml }}
-{{- end }}
+{{- if eq $mode "continuous" }}{{ $fields = dict "limitPerFault" true }}{{ end }}
 {{- range $key, $value := pick $override "maxTainted" "limitPerFault" "regateOnReboot" }}{{ $_ := set $fields $key $value }}{{ end }}
 {{- with $fields }}
 {{ toYaml . }}

@@ -1,8 +1,5 @@
 {{- if (.Values.fleetPolicy).create }}
 {{- $spec := .Values.fleetPolicy.spec | default dict | deepCopy }}
-{{- if and $spec.disruption (include "fettle.wouldLoseField" (list . "fleetPolicy" "fleetpolicies.fettle.dev" "soundNodesOnly")) }}
-  {{- $_ := unset $spec.disruption "soundNodesOnly" }}
-{{- end }}
 # Limits all rollouts together. maxUnavailable always allows one node. A node fails the health gate if its conditions are
 # still worse than before the work when the timeout ends.
 {{ include "fettle.policy" (list . "FleetPolicy" $spec) }}
