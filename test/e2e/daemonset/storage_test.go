@@ -58,7 +58,7 @@ func startStorage(t *testing.T) *storage {
 	s := stack.ForTest(t, stack.Options{
 		Scheduler: true, HostAliases: map[string]string{nodeName: "127.0.0.1"},
 		HelmFlags: []string{
-			"--set=exampleRules.enabled=true,hardwareService.enabled=true,repairPolicy.spec.mode=Automatic",
+			"--set=exampleRules.enabled=true,repairPolicy.spec.mode=Automatic",
 			`--set-json=repairPolicy.ruleOverrides={"service-filesystem":{"steps":[{"reboot":{},"timeout":"2m"}]}}`, // see breakRoot
 		},
 	})

@@ -124,8 +124,7 @@ func TestFreezeDelaysPlannedWork(t *testing.T) {
 	c.expectNode(t, f, 0, false, 1)
 }
 
-// repairPolicyOn returns a RepairPolicy that is named after its pool. It restarts a unit and then reboots, and halts at its first
-// failure.
+// repairPolicyOn returns a RepairPolicy that is named after its pool. It restarts a unit and then reboots.
 func repairPolicyOn(pool, mode string) string {
 	return fmt.Sprintf(`
 apiVersion: fettle.dev/v1alpha1
