@@ -36,7 +36,7 @@ dist: dist-images dist-packages dist-chart dist-plugin ## Build multi-arch image
 release: check-release ## Run make dist at a version tag, and publish dist/ as a GitHub release. Needs gh.
 	$(MAKE) --no-print-directory dist
 	cd $(DIST) && gh release create $(VERSION) --repo $(GITHUB_REPOSITORY) --verify-tag --prerelease=$(if $(findstring -,$(VERSION)),true,false) \
-		--title $(VERSION) --notes 'Before you upgrade, read https://github.com/$(GITHUB_REPOSITORY)/blob/$(VERSION)/docs/install/upgrade.md' \
+		--title $(VERSION) --notes 'Before you upgrade, read https://github.com/$(GITHUB_REPOSITORY)/blob/$(VERSION)/CHANGELOG.md' \
 		$(ARTIFACTS) SHA256SUMS
 
 check-release:
