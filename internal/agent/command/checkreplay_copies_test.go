@@ -115,6 +115,7 @@ func TestDamagedCopyOfFaultyLogIsNeverHealthy(t *testing.T) {
 		"double spaces":         replacing(` `, "  "),
 		"wrapped":               replacing(`.{37}`, "$0\n"),
 		"wrapped at words":      replacing(`(.{30,}?) `, "$1\n  "),
+		"wrapped and indented":  replacing(`(.{30,}?) `, "$1\n"+strings.Repeat(" ", 15)),
 		"UTF-16 without a mark": inUTF16(unicode.IgnoreBOM),
 		"appended in gzip":      func(log string) string { return bootWith(logFormats[0], linkReady) + gzipped(log) },
 		"reversed across boots": func(log string) string {
@@ -180,6 +181,8 @@ func TestSavedLogWithCutLinesIsNotHealthy(t *testing.T) {
 		"an ellipsis":          {logOf("nvme nvme0: D…: -19"), "cut off", 2},
 		"beside whole lines":   {logOf(linkReady) + "\n" + cut(">"), "(first: line 2)", 2},
 		"inside an Xid's code": {logOf(linkReady, "NVRM: Xid (PCI:0000:3b:00): 7"), "(first: line 2)", 2},
+		"inside the uptime":    {logOf("[  100.000", "[  200.000"), "2 of 2 lines cut off", 2},
+		"as wide as a banner":  {logOf("Linux version 6.8.0 (a@b) (gcc", "XFS (sda1): Corruption of in-m"), "2 of 2 lines cut off", 2},
 		"a fault still shows":  {logOf(lostGPU[:40] + ">"), "cut off", 1},
 		"brackets":             {logOf("<TASK>", "</TASK>", "sda: sda1 < sda5 >"), "healthy", 0},
 		"an arrow":             {logOf("ACPI: link ->"), "healthy", 0},

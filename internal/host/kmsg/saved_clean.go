@@ -33,13 +33,9 @@ func cleanLine(raw string) string {
 	return clean.String()
 }
 
+// hasExtraSpaces is also true for a message of several lines, because an indented line may be the rest of a wrapped one.
 func hasExtraSpaces(text string) bool {
-	return strings.Contains(text, "  ") || strings.Contains(text, "\t") || strings.HasPrefix(text, " ")
+	return strings.Contains(text, "  ") || strings.ContainsAny(text, "\t\n") || strings.HasPrefix(text, " ")
 }
 
-func collapseSpaces(text string) string {
-	if !hasExtraSpaces(text) {
-		return strings.TrimSpace(text)
-	}
-	return strings.Join(strings.Fields(text), " ")
-}
+func collapseSpaces(text string) string { return strings.Join(strings.Fields(text), " ") }

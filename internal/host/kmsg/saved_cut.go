@@ -25,8 +25,10 @@ type cutDetector struct {
 	// full are the lines of the greatest width, and sources their distinct first words.
 	full    lineSet
 	sources []string
-	// xids are the Xid messages that end before their code does.
-	xids lineSet
+	// cutBanner is true if one of full is the kernel's first message without its end.
+	cutBanner bool
+	// stumps are the messages that end inside their time, or before the code of an Xid does.
+	stumps lineSet
 }
 
 // lineSet counts lines that are added in order, and keeps the numbers of the first and the last.
@@ -46,9 +48,7 @@ func (s *lineSet) add(number int) {
 func (d *cutDetector) observe(number int, text string, l textLine) {
 	width := utf8.RuneCountInString(strings.TrimRight(text, " "))
 	if width > d.widest {
-		d.widest = width
-		d.full = lineSet{}
-		d.sources = nil
+		d.widest, d.full, d.sources, d.cutBanner = width, lineSet{}, nil, false
 	}
 	if l.fromProcess {
 		return
@@ -56,8 +56,9 @@ func (d *cutDetector) observe(number int, text string, l textLine) {
 	message := strings.TrimSpace(l.text)
 	_, xid, isXid := strings.Cut(message, "NVRM: X")
 	codeIsWhole := strings.Contains(xid, ",")
-	if isXid && !codeIsWhole && textFormats().cutXid.MatchString(message) {
-		d.xids.add(number)
+	endsInTime := strings.HasPrefix(message, "[") && strings.Trim(message, "[ .0123456789") == ""
+	if endsInTime || isXid && !codeIsWhole && textFormats().cutXid.MatchString(message) {
+		d.stumps.add(number)
 	}
 	if !isScreenWidth(width) {
 		return
@@ -69,6 +70,7 @@ func (d *cutDetector) observe(number int, text string, l textLine) {
 		return
 	}
 	d.full.add(number)
+	d.cutBanner = d.cutBanner || isBanner(message) && !textFormats().banner.MatchString(message)
 	source := message
 	if end := strings.IndexFunc(source, func(r rune) bool { return !unicode.IsLetter(r) }); end >= 0 {
 		source = source[:end]
@@ -82,13 +84,13 @@ func (d *cutDetector) observe(number int, text string, l textLine) {
 
 // result returns the largest set of lines that were cut in one way.
 func (d *cutDetector) result() lineSet {
-	found := []lineSet{d.xids}
+	found := []lineSet{d.stumps}
 	for width, marked := range d.marked {
 		if width == d.widest || marked.count >= minMarked {
 			found = append(found, marked)
 		}
 	}
-	if len(d.sources) == minSources {
+	if len(d.sources) == minSources || d.cutBanner && d.full.count > 1 {
 		found = append(found, d.full)
 	}
 	return slices.MaxFunc(found, func(a, b lineSet) int { return a.count - b.count })
