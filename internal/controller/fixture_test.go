@@ -1,7 +1,6 @@
 package controller
 
 import (
-	"bytes"
 	"context"
 	"encoding/json"
 	"flag"
@@ -16,7 +15,6 @@ import (
 	"github.com/go-logr/logr"
 	"github.com/go-logr/logr/testr"
 	"github.com/prometheus/client_golang/prometheus"
-	"github.com/prometheus/common/expfmt"
 	corev1 "k8s.io/api/core/v1"
 	eventsv1 "k8s.io/api/events/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -431,26 +429,4 @@ func (f *fixture) waitForEvent(t *testing.T, about, reason, action, note string)
 		}
 		return false, strings.Join(seen, "; ")
 	})
-}
-
-// scrape returns the samples of a registry by series.
-func scrape(t *testing.T, registry *prometheus.Registry) map[string]string {
-	t.Helper()
-	families, err := registry.Gather()
-	if err != nil {
-		t.Fatal(err)
-	}
-	var out bytes.Buffer
-	for _, family := range families {
-		if _, err := expfmt.MetricFamilyToText(&out, family); err != nil {
-			t.Fatal(err)
-		}
-	}
-	samples := map[string]string{}
-	for line := range strings.Lines(out.String()) {
-		if i := strings.LastIndexByte(line, ' '); i > 0 && line[0] != '#' {
-			samples[line[:i]] = strings.TrimSpace(line[i:])
-		}
-	}
-	return samples
 }

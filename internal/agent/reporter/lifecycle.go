@@ -1,9 +1,6 @@
 package reporter
 
 import (
-	"fmt"
-	"io"
-
 	"github.com/fettle-dev/fettle/internal/agent/kubeclient"
 	"github.com/fettle-dev/fettle/internal/health"
 	"github.com/fettle-dev/fettle/internal/text"
@@ -27,11 +24,6 @@ var (
 	LatchedFaultLost   = LifecycleEvent{"LatchedFaultLost", eventWarning, "ForgetFault", "a fault that only a reboot clears is no longer reported, because its check was changed or removed", "repair the fault named in the note, or reboot, unless it was a false alarm"}
 )
 
-// LifecycleEvents returns all lifecycle events.
-func LifecycleEvents() []LifecycleEvent {
-	return []LifecycleEvent{AgentStarted, ConfigurationTaken, StateLost, LatchedFaultLost}
-}
-
 // Lifecycle queues a lifecycle event with the message note. It replaces a queued event with the same reason and topic.
 func (e *Events) Lifecycle(l LifecycleEvent, topic, note string) {
 	e.mu.Lock()
@@ -41,17 +33,4 @@ func (e *Events) Lifecycle(l LifecycleEvent, topic, note string) {
 	e.enqueue(pendingEvent{subject: about, event: kubeclient.Event{
 		Type: l.Type, Reason: l.Reason, Action: l.Action, Note: text.Truncate(health.Normalise(note), maxNote),
 	}})
-}
-
-// DescribeLifecycleEvents writes the lifecycle events as a Markdown table.
-func DescribeLifecycleEvents(w io.Writer) error {
-	if _, err := fmt.Fprint(w, "| Reason | Type | Description | What to do |\n|---|---|---|---|\n"); err != nil {
-		return err
-	}
-	for _, l := range LifecycleEvents() {
-		if _, err := fmt.Fprintf(w, "| `%s` | %s | %s | %s |\n", l.Reason, l.Type, l.Description, l.Advice); err != nil {
-			return err
-		}
-	}
-	return nil
 }

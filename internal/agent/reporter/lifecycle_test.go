@@ -58,13 +58,10 @@ func TestOnlyLifecycleEventsWaitForHost(t *testing.T) {
 }
 
 func TestEventsPageIsUpToDate(t *testing.T) {
-	var table, page strings.Builder
-	if err := DescribeLifecycleEvents(&table); err != nil {
-		t.Fatal(err)
-	}
+	var page strings.Builder
 	layout := template.Must(template.ParseFiles("testdata/events.md.tmpl")).Option("missingkey=error")
 	err := layout.Execute(&page, map[string]any{
-		"lifecycle":     table.String(),
+		"lifecycle":     []LifecycleEvent{AgentStarted, ConfigurationTaken, StateLost, LatchedFaultLost},
 		"eventBurst":    eventBurst,
 		"eventInterval": eventInterval,
 		"topicBurst":    topicBurst,

@@ -8,17 +8,16 @@ import (
 
 // Reasons for a Work state other than Running. They are part of the API.
 const (
-	Disabled       = "Disabled"
-	NoSystemd      = "NoSystemd"
-	NoDBus         = "NoDBus"
-	NothingToDo    = "NothingToDo"
-	Starting       = "Starting"
-	AnotherAgent   = "AnotherAgent"
-	StateUnusable  = "WorkStateUnusable"
-	StateLost      = "WorkStateLost"
-	PlanUnreadable = "PlanFolderUnreadable"
-	StepUnusable   = "StepNotExecutable"
-	StoreUnusable  = "ImageStoreUnusable"
+	Disabled      = "Disabled"
+	NoSystemd     = "NoSystemd"
+	NoDBus        = "NoDBus"
+	NothingToDo   = "NothingToDo"
+	Starting      = "Starting"
+	AnotherAgent  = "AnotherAgent"
+	StateUnusable = "WorkStateUnusable"
+	StateLost     = "WorkStateLost"
+	StepUnusable  = "StepNotExecutable"
+	StoreUnusable = "ImageStoreUnusable"
 
 	SystemdUnreachable = "SystemdUnreachable"
 )

@@ -20,8 +20,7 @@ const (
 	// baselineFile, in the state directory, stores the verdicts from before an interrupt.
 	baselineFile   = "settling.json"
 	baselineFormat = 1
-	// sinceFile, in the same directory, stores when each NodeWright started to wait. It is separate so that older
-	// agents can still read baselineFile.
+	// sinceFile, in the same directory, stores when each NodeWright started to wait.
 	sinceFile   = "settling-since.json"
 	sinceFormat = 1
 	// undecidedLimit is how long after the agent's start an interrupt waits for all checks to have a verdict.

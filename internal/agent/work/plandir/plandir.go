@@ -18,9 +18,6 @@ import (
 	"github.com/fettle-dev/fettle/internal/statefile"
 )
 
-// DefaultDir is the default plan directory.
-const DefaultDir = "/etc/fettle/plan.d"
-
 const (
 	// StoreFile is the file in the state directory that holds the plan store. After a crash it contains the latest plan
 	// or an earlier one.
@@ -30,7 +27,7 @@ const (
 
 // Options configures a Directory.
 type Options struct {
-	// Dir contains the manifests, for example DefaultDir. It need not exist.
+	// Dir contains the manifests. It need not exist.
 	Dir string
 	// StateDir is the agent's directory that contains StoreFile.
 	StateDir string
