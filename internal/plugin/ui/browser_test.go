@@ -216,7 +216,8 @@ func TestPageShowsRepairs(t *testing.T) {
 	for i := range maxMaintenances {
 		s.repair(2+i, fettlev1alpha1.MaintenanceWaiting)
 	}
-	s.RepairPolicies[0].Status.Conditions[0].Reason = "Halted"
+	s.RepairPolicies[0].Status.Conditions = append(s.RepairPolicies[0].Status.Conditions,
+		metav1.Condition{Type: fettlev1alpha1.RepairPolicyRuleHalted, Status: metav1.ConditionTrue, Message: "rule link has harmed 3 nodes"})
 	s.Policy.Spec.Freezes = []fettlev1alpha1.Freeze{{Name: "audit", From: ago(time.Hour), Until: ago(-time.Hour)}}
 	s.Hosts[1].Status.FaultsSince = new(ago(time.Hour))
 	s.Silences = []fettlev1alpha1.Silence{{Spec: fettlev1alpha1.SilenceSpec{
@@ -224,7 +225,7 @@ func TestPageShowsRepairs(t *testing.T) {
 	}}}
 	web.show(s)
 	p.AwaitText("#silences", "FanFailed on FAN3", "gpu-0001", "by on-call: <b>unused</b>", "silence end")
-	p.AwaitText("#repairs", "gpu-nodes", "Halted", "repairs resume gpu-nodes", "Quarantined (StepsFailed)", "safe to switch off", "Waiting (Approval)", "and 2 more", "fettle ticket", "the freeze audit")
+	p.AwaitText("#repairs", "gpu-nodes", "has harmed 3 nodes", "repairs resume gpu-nodes", "Quarantined (StepsFailed)", "safe to switch off", "Waiting (Approval)", "and 2 more", "fettle ticket", "the freeze audit")
 	p.AwaitText("#attention", "10 Maintenances", "StepsFailed")
 	p.AwaitCount("[data-name=gpu-0000].Maintenance, [data-name=gpu-0001].Quarantined", 2)
 	p.Do(chromedp.Click("#repairs [data-node=gpu-0001]"))

@@ -173,7 +173,7 @@ func TestModeOfAPolicyIsPlainText(t *testing.T) {
 
 func TestPanelsBelowTheProblemsAreOneClickAway(t *testing.T) {
 	p := openFleet(t, troubledFleet(600))
-	p.AwaitText("#figures", "only tainted", "taints do not count")
+	p.AwaitText("#figures", "only tainted", "their own fault has closed do not count")
 	const inWindow = `rollouts.getBoundingClientRect().bottom <= innerHeight`
 	equal(t, "the rollouts are in the window at first", browser.Eval[bool](p, inWindow), false)
 	p.Do(chromedp.Click("[data-panel=rollouts]"))
