@@ -48,12 +48,12 @@ func TestLiveUpgrade(t *testing.T) {
 	}
 }
 
-// TestPausedUpgrade follows the procedure for releases before 0.6.0, from 0.4.0 with a node in quarantine. Work that is requested
+// TestPausedUpgrade follows the procedure for releases before 0.6.0, from 0.5.0 with a node in quarantine. Work that is requested
 // during the pause starts only after the resume.
 func TestPausedUpgrade(t *testing.T) {
 	tier.Full(t)
 	t.Parallel()
-	u, q := newUpgradeWithQuarantine(t, release040)
+	u, q := newUpgradeWithQuarantine(t, release050)
 	plugin, err := programs.ReleasedPlugin(t.Context(), u.release)
 	must.NoError(t, err)
 	u.runPlugin(plugin, "pause", "--all", "--reason=upgrade", "--yes")

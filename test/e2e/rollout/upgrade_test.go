@@ -23,7 +23,7 @@ import (
 )
 
 const (
-	release040 = "704b3b14"
+	release050 = "44fdc58c"
 	release060 = "c6275df4"
 	// bootLog gets a line at every boot.
 	bootLog     = "/var/lib/boots"
