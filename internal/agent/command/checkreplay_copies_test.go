@@ -147,6 +147,7 @@ func TestSavedLogOutput(t *testing.T) {
 		{"earlier recovery", "[ 2.0] " + lostGPU + "\n[ 1.0] " + driverLoaded, "table", "XidRebootRequired", 1},
 		{"recovery of another host", host1 + "kernel: " + lostGPU + host2 + "kernel: " + driverLoaded, "table", "by gpu-1 at or before line 1", 1},
 		{"quoted by a process", host1 + "kernel: " + linkReady + host2 + "app[7]: " + lostGPU, "table", "healthy", 0},
+		{"a kernel with a PID", host1 + "kernel: " + linkReady + "\n" + host1 + "kernel[0]: " + lostGPU, "table", "XidRebootRequired", 1},
 		{"unknown prefix after the time", "[ 1.0] <err> " + lostGPU, "table", "XidRebootRequired", 1},
 		{"lost line breaks", strings.ReplaceAll(bootWith(logFormats[0], lostGPU), "\n", " "), "table", "XidRebootRequired", 1},
 		{"no-break spaces", "[ 1.0] " + strings.ReplaceAll(lostGPU, " ", "\u00a0"), "table", "XidRebootRequired", 1},
