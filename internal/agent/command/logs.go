@@ -21,6 +21,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/host/hostfs"
 	"github.com/fettle-dev/fettle/internal/packages/logs"
 	"github.com/fettle-dev/fettle/internal/packages/stages"
+	"github.com/fettle-dev/fettle/internal/text"
 )
 
 // statusNoLogs means that the package has no logs.
@@ -136,7 +137,7 @@ func (f *logsFlags) withHint(err error) error {
 	case err != nil && os.Geteuid() != 0:
 		return fmt.Errorf("%w; %s", err, journalPermissionHint)
 	case errors.Is(err, logs.ErrNoJournal):
-		return fmt.Errorf("%w; if this is the agent's container, run on the host: journalctl --follow FETTLE_PACKAGE=%s", err, f.query.Package)
+		return fmt.Errorf("%w; if this is the agent's container, run on the host: journalctl --follow FETTLE_PACKAGE=%s", err, text.ShellWord(f.query.Package))
 	}
 	return err
 }

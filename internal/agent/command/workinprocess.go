@@ -77,7 +77,7 @@ func (p *localPlan) warnOfReboots(stderr io.Writer) error {
 		for _, nw := range s.Objects {
 			for name, pkg := range nw.Spec.Packages {
 				if mayReboot(pkg) {
-					fmt.Fprintf(stderr, "Package %s of NodeWright %s may reboot this host. To continue the work after the reboot, enable the agent (systemctl enable nodeagent) or run this command again.\n", name, nw.Name)
+					fmt.Fprintf(stderr, "Package %s of NodeWright %s may reboot this host. To continue the work after the reboot, enable the agent (systemctl enable --no-reload nodeagent) or run this command again.\n", name, nw.Name)
 				}
 			}
 		}

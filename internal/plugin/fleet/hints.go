@@ -1,11 +1,11 @@
 package fleet
 
 import (
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/fettle-dev/fettle/internal/plugin/roles"
+	"github.com/fettle-dev/fettle/internal/text"
 )
 
 // Hints writes commands for the user to copy into a POSIX shell.
@@ -62,22 +62,13 @@ func (h Hints) ReleaseFaults(args ...string) string {
 	return h.withRole(roles.ReleaseFaults, h.pluginLine(append([]string{"release"}, args...)...))
 }
 
-var shellSafe = regexp.MustCompile(`^[-A-Za-z0-9_./:=,@%+]+$`)
-
 // shellLine quotes the arguments, because agents supply some of them.
 func shellLine(program string, args []string) string {
 	words := []string{program}
 	for _, arg := range args {
-		words = append(words, shellQuote(arg))
+		words = append(words, text.ShellWord(arg))
 	}
 	return strings.Join(words, " ")
-}
-
-func shellQuote(arg string) string {
-	if shellSafe.MatchString(arg) {
-		return arg
-	}
-	return "'" + strings.ReplaceAll(arg, "'", `'\''`) + "'"
 }
 
 // Silence returns the command that overrules a false alarm. nodes are the names of nodes, or "-l" and a selector. An empty part

@@ -44,7 +44,7 @@ func (e *nodeExplainer) explainKubelet() {
 func (e *nodeExplainer) ssh(args ...string) string {
 	words := []string{e.node.Name, "sudo"}
 	for _, arg := range args {
-		words = append(words, shellQuote(arg))
+		words = append(words, text.ShellWord(arg))
 	}
 	return shellLine("ssh", words)
 }

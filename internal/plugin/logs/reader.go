@@ -15,6 +15,7 @@ import (
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/backoff"
 	"github.com/fettle-dev/fettle/internal/plugin/session"
+	"github.com/fettle-dev/fettle/internal/text"
 )
 
 const (
@@ -53,7 +54,7 @@ func (r *reader) run(ctx context.Context) error {
 		return fmt.Errorf("get Host %s: %w", r.node, err)
 	}
 	if a := host.Status.Agent; a != nil && a.Mode == "Service" {
-		r.s.Warnf("the agent of node %s runs as a systemd unit, so only its last report is shown; for all output, run on the host: nodeagent logs %s", r.node, r.o.Package)
+		r.s.Warnf("the agent of node %s runs as a systemd unit, so only its last report is shown; for all output, run on the host: nodeagent logs %s", r.node, text.ShellWord(r.o.Package))
 		return r.printReports(ctx, r.o.Follow)
 	}
 	switch err := r.printAll(ctx); {

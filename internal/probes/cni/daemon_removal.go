@@ -9,6 +9,7 @@ import (
 
 	"github.com/fettle-dev/fettle/internal/health"
 	"github.com/fettle-dev/fettle/internal/probes"
+	"github.com/fettle-dev/fettle/internal/text"
 )
 
 // removableBaseline is the baseline key for removableDaemon.
@@ -55,5 +56,5 @@ func (p *daemonProbe) removalResult(now time.Time) (health.Result, bool) {
 		return health.Result{}, false
 	}
 	return probes.ResultFor(daemonReasons, PluginRemoved, "new pods get no secondary networks until the CNI configuration of %s is back; "+
-		"to clear this after an uninstall, reboot or run on the host: rm -df %s %s", d.Name, d.Socket, dir).About(d.Name), true
+		"to clear this after an uninstall, reboot or run on the host: rm -df %s %s", d.Name, text.ShellWord(d.Socket), text.ShellWord(dir)).About(d.Name), true
 }

@@ -489,6 +489,21 @@ func TestStatusToleratesSlownessOutagesAndRestarts(t *testing.T) {
 	}
 }
 
+func TestCommandForMultusQuotesItsSocket(t *testing.T) {
+	const socket = "/run/a b;c/multus.sock"
+	simulate(t, `{"type": "multus-shim", "daemonSocketDir": "/run/a b;c"}`, func(n *node) {
+		n.write(socket, "")
+		n.start(install{address: socket, path: multus.path})
+		n.expect(health.ReasonOK)
+		n.configure(`{"type": "bridge"}`)
+		n.expectFor(45*time.Second, health.ReasonOK)
+		time.Sleep(time.Minute)
+		if r := n.expect(PluginRemoved); !strings.HasSuffix(r.Message, "rm -df '"+socket+"' '/run/a b;c'") {
+			n.Errorf("got %q", r.Message)
+		}
+	})
+}
+
 func TestMultusThatLeavesAnotherConfigurationIsDegraded(t *testing.T) {
 	for name, resolve := range map[string]func(*node){
 		"Multus returns":           func(n *node) { n.configure(multus.plugins) },

@@ -222,3 +222,13 @@ func TestUnreachableDevices(t *testing.T) {
 	expectResult(t, "power cable is unplugged", evaluateDevices(both, sample(8), nil), GPUMissing, "failed: insufficient external power (8)")
 	expectResult(t, "an excluded GPU is not expected", evaluateDevices(both[:1], sample(protocol.NoPermission), nil), "OK", "")
 }
+
+func TestCommandForAPortQuotesItsInterface(t *testing.T) {
+	p := &port{state: &portState{}}
+	p.state.Pods.Lost = true
+	p.Off = true
+	p.Interface = "ib;reboot"
+	if got := whyDown(p); !strings.HasSuffix(got, "ip link set 'ib;reboot' up") {
+		t.Errorf("got %q", got)
+	}
+}

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/fettle-dev/fettle/internal/host/rdma"
+	"github.com/fettle-dev/fettle/internal/text"
 )
 
 // port is a port that the host has, had earlier in this boot, or should have.
@@ -70,7 +71,7 @@ func whyDown(p *port) string {
 	case wasLostInPod(p) && p.InPod:
 		return "link lost in a pod"
 	case wasLostInPod(p) && p.Off:
-		return "link lost in a pod; to test it, run: ip link set " + p.Interface + " up"
+		return "link lost in a pod; to test it, run: ip link set " + text.ShellWord(p.Interface) + " up"
 	case p.Off:
 		return "interface turned off or in a pod"
 	case p.AwaitsSubnetManager():

@@ -16,6 +16,7 @@ import (
 	"github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/agent/work/plan"
 	"github.com/fettle-dev/fettle/internal/nodewright/manifest"
+	"github.com/fettle-dev/fettle/internal/text"
 )
 
 // IsManifest reports whether a file with this name is read. Hidden files are not, because editors and atomic writes
@@ -116,11 +117,11 @@ func checkOwnerAndMode(path string, info fs.FileInfo) error {
 		return nil
 	}
 	if uid := int(sys.Uid); uid != 0 && uid != os.Geteuid() {
-		return fmt.Errorf("%s is owned by user %d, who could use it to run commands as root; fix with: chown root %s", path, uid, path)
+		return fmt.Errorf("%s is owned by user %d, who could use it to run commands as root; fix with: chown root %s", path, uid, text.ShellWord(path))
 	}
 	if info.Mode().Perm()&0o022 != 0 {
 		return fmt.Errorf("%s is writable by other users (mode %04o), who could use it to run commands as root; fix with: chmod go-w %s",
-			path, info.Mode().Perm(), path)
+			path, info.Mode().Perm(), text.ShellWord(path))
 	}
 	return nil
 }
