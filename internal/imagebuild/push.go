@@ -7,14 +7,14 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"net/netip"
 	"os"
-	"strings"
 
 	"github.com/google/go-containerregistry/pkg/authn"
 	"github.com/google/go-containerregistry/pkg/name"
 	"github.com/google/go-containerregistry/pkg/v1/remote"
 	"github.com/google/go-containerregistry/pkg/v1/remote/transport"
+
+	"github.com/fettle-dev/fettle/internal/requiretls"
 )
 
 // ErrPlainHTTP means that a push would have sent a request without TLS, which its options do not allow.
@@ -58,7 +58,7 @@ func Push(ctx context.Context, tag name.Tag, content remote.Taggable, o PushOpti
 			return err
 		}
 	} else {
-		client = requireTLS{client}
+		client = requiretls.Transport{Next: client, Refusal: ErrPlainHTTP}
 	}
 	err = remote.Push(tag, content, remote.WithContext(ctx), remote.WithTransport(client), remote.WithAuthFromKeychain(authn.DefaultKeychain))
 	if response, ok := errors.AsType[*transport.Error](err); ok && (response.StatusCode == http.StatusUnauthorized || response.StatusCode == http.StatusForbidden) {
@@ -68,21 +68,4 @@ func Push(ctx context.Context, tag name.Tag, content remote.Taggable, o PushOpti
 		return fmt.Errorf("push %s: %w", tag, err)
 	}
 	return nil
-}
-
-// requireTLS is a transport that sends plain HTTP only to loopback addresses. Without it, the library would fall back to
-// HTTP for every private address, and send the credentials unencrypted.
-type requireTLS struct{ next http.RoundTripper }
-
-// RoundTrip implements http.RoundTripper.
-func (t requireTLS) RoundTrip(request *http.Request) (*http.Response, error) {
-	host := request.URL.Hostname()
-	address, _ := netip.ParseAddr(host) // a name gives the zero value
-	if request.URL.Scheme == "https" || address.IsLoopback() || host == "localhost" || strings.HasSuffix(host, ".localhost") {
-		return t.next.RoundTrip(request)
-	}
-	if request.Body != nil {
-		request.Body.Close()
-	}
-	return nil, ErrPlainHTTP
 }

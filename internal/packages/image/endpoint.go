@@ -16,6 +16,8 @@ import (
 	"github.com/google/go-containerregistry/pkg/name"
 	"github.com/google/go-containerregistry/pkg/v1/remote"
 	"golang.org/x/net/http/httpproxy"
+
+	"github.com/fettle-dev/fettle/internal/requiretls"
 )
 
 // Node provides the registry settings of the node. They are read for every pull, so changes need no restart.
@@ -35,10 +37,14 @@ type Node interface {
 // ErrBlocked means that the node's settings forbid every location of an image.
 var ErrBlocked = errors.New("the registry is blocked")
 
+var errPlainHTTP = errors.New("plain HTTP is not allowed; if the registry has no TLS, give it an http:// server in containerd's hosts.toml, " +
+	"or insecure = true in CRI-O's registries.conf")
+
 // Location is a name of an image, as in CRI-O's registries.conf.
 type Location struct {
-	Ref        name.Reference
-	SkipVerify bool
+	Ref name.Reference
+	// Insecure allows any certificate, and plain HTTP.
+	Insecure bool
 }
 
 // Rewrite changes the names of repositories for a host, as in k3s and RKE2.
@@ -68,6 +74,8 @@ type endpoint struct {
 	ref name.Reference
 	// root is the path that replaces /v2, and namespace is the registry that the host mirrors. Both are set only with a URL.
 	root, namespace string
+	// plainHTTP is true if the node's settings allow that.
+	plainHTTP bool
 }
 
 // endpoints returns the endpoints to try, in order: the configured mirrors, then the node's hosts or the registry
@@ -136,13 +144,14 @@ func (r Registry) appendHosts(all []endpoint, location Location) (_ []endpoint, 
 		if host.DigestsOnly && !byDigest {
 			continue
 		}
-		if host.URL == nil && location.SkipVerify {
+		if host.URL == nil && location.Insecure {
 			host.SkipVerify = true
 		}
 		e, err := host.endpoint(ref)
 		if err != nil {
 			return nil, err
 		}
+		e.plainHTTP = host.URL == nil && location.Insecure || host.URL != nil && host.URL.Scheme == "http"
 		all = append(all, e)
 	}
 	if len(all) == before {
@@ -197,6 +206,9 @@ func (r Registry) transport(e endpoint) (http.RoundTripper, error) {
 		proxy := httpproxy.FromEnvironment().ProxyFunc()
 		own.TLSClientConfig, own.Proxy = config, func(request *http.Request) (*url.URL, error) { return proxy(request.URL) }
 		next = own
+	}
+	if !e.plainHTTP {
+		next = requiretls.Transport{Next: next, Refusal: errPlainHTTP}
 	}
 	idleTimeout := r.IdleTimeout
 	if idleTimeout <= 0 {

@@ -343,3 +343,25 @@ func TestPullCredentials(t *testing.T) {
 		}
 	}
 }
+
+// untrustedTLS fails every HTTPS request, and counts the others. It opens no connection.
+type untrustedTLS struct{ plain atomic.Int32 }
+
+func (u *untrustedTLS) RoundTrip(request *http.Request) (*http.Response, error) {
+	if request.URL.Scheme == "http" {
+		u.plain.Add(1)
+	}
+	return nil, errors.New("the certificate is not trusted")
+}
+
+func TestNoFallbackToPlainHTTP(t *testing.T) {
+	for host, allowed := range map[string]bool{"10.1.2.3:5000": false, "192.168.0.9": false, "registry.local": false, "127.0.0.1:5000": true} {
+		var server untrustedTLS
+		_, err := image.Registry{Transport: &server}.Find(t.Context(), image.Reference{Repository: host + "/package", Version: "1.0.0"})
+		if err == nil || (server.plain.Load() > 0) != allowed {
+			t.Errorf("%s: got %d plain requests, and the error %v", host, server.plain.Load(), err)
+		} else if !allowed && host != "registry.local" && !strings.Contains(err.Error(), "hosts.toml") {
+			t.Errorf("%s: the error does not name the setting: %v", host, err)
+		}
+	}
+}

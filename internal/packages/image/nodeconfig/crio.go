@@ -133,7 +133,7 @@ func (all crioRegistries) locations(ref name.Reference) (locations []image.Locat
 			blockedBy = target.file
 			continue
 		}
-		locations = append(locations, image.Location{Ref: at, SkipVerify: m.Insecure})
+		locations = append(locations, image.Location{Ref: at, Insecure: m.Insecure})
 	}
 	if len(locations) == 0 {
 		return nil, fmt.Errorf("%w in %s; add a mirror, or set containerSHA if its mirrors serve only digests", image.ErrBlocked, blockedBy)

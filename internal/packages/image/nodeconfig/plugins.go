@@ -20,6 +20,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/host/hostlayout"
 	"github.com/fettle-dev/fettle/internal/host/subprocess"
 	"github.com/fettle-dev/fettle/internal/packages/image"
+	"github.com/fettle-dev/fettle/internal/text"
 )
 
 const (
@@ -107,7 +108,7 @@ func (n Node) requireProtected(file string) error {
 	}
 	owner := int(info.Sys().(*syscall.Stat_t).Uid)
 	if owner != 0 && owner != os.Geteuid() || info.Mode().Perm()&0o002 != 0 {
-		return fmt.Errorf("users other than root can change %[1]s; run: chown root %[1]s && chmod o-w %[1]s", file)
+		return fmt.Errorf("users other than root can change %s; run: chown root %[2]s && chmod o-w %[2]s", file, text.ShellWord(file))
 	}
 	return nil
 }
