@@ -15,6 +15,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/health"
 	"github.com/fettle-dev/fettle/internal/host/hostfs"
 	"github.com/fettle-dev/fettle/internal/host/systemd"
+	"github.com/fettle-dev/fettle/internal/packages/logs"
 	"github.com/fettle-dev/fettle/internal/packages/stages"
 )
 
@@ -118,6 +119,9 @@ func (w *Worker) Run(ctx context.Context) {
 	defer close(w.done)
 	working, stopWork := context.WithCancel(ctx)
 	defer stopWork()
+	if err := (logs.Files{Host: w.o.Host, Logs: w.o.Config.LogRoot}).MakePrivate(); err != nil {
+		w.o.Log.Warn("cannot make the logs of steps private", "error", err)
+	}
 	for ctx.Err() == nil {
 		w.applyConfig()
 		if w.o.Config.Disabled { // only a restart enables work again

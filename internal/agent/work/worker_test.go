@@ -12,6 +12,7 @@ import (
 
 	"github.com/fettle-dev/fettle/internal/agent/api"
 	"github.com/fettle-dev/fettle/internal/agent/config"
+	"github.com/fettle-dev/fettle/internal/host/hostfs"
 	"github.com/fettle-dev/fettle/internal/host/systemd"
 )
 
@@ -31,7 +32,11 @@ func TestWorkerReportsWhyItIsOff(t *testing.T) {
 		{name: "in a cluster, with a local manifest", change: func(o *Options) { o.Joined = true }, reason: NoSystemd, faults: 1},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
-			o := Options{Config: config.DefaultWork(), Log: slog.New(slog.DiscardHandler)}
+			host, err := hostfs.Open(t.TempDir())
+			if err != nil {
+				t.Fatal(err)
+			}
+			o := Options{Config: config.DefaultWork(), Host: host, Log: slog.New(slog.DiscardHandler)}
 			o.Config.PlanDir, o.Config.StateDir = plan, filepath.Join(t.TempDir(), "work")
 			tc.change(&o)
 			w := New(o)

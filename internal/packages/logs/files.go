@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"os"
 	"path"
 	"regexp"
 	"slices"
@@ -117,6 +118,26 @@ func parsePrefix(line string, before time.Time) (time.Time, string) {
 
 // logSuffix matches the end of a log file's name, which is the time of the run in UTC.
 var logSuffix = regexp.MustCompile(`-(\d{4}-\d{2}-\d{2}-\d{6})\.log$`)
+
+// MakePrivate lets only their owner read the log files, because stored ones can be open to all users. It leaves the directories and
+// other files alone, since Logs may be shared.
+func (f Files) MakePrivate() error {
+	var errs []error
+	err := f.walk(f.Logs, "", func(file string) {
+		if !logSuffix.MatchString(strings.TrimSuffix(file, ".err")) {
+			return
+		}
+		at, err := f.Host.Resolve(path.Join(f.Logs, path.Dir(file)))
+		at = path.Join(at, path.Base(file))
+		if info, statErr := os.Lstat(f.Host.Path(at)); err == nil && statErr == nil && info.Mode().IsRegular() && info.Mode()&0o077 != 0 {
+			errs = append(errs, os.Chmod(f.Host.Writable(at), 0o600))
+		}
+	})
+	if errors.Is(err, fs.ErrNotExist) {
+		err = nil
+	}
+	return errors.Join(append(errs, err)...)
+}
 
 // runsOf returns the runs of the package with the given package_name.
 func (f Files) runsOf(nodeWright, name string) ([]Run, error) {

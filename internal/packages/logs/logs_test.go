@@ -220,3 +220,22 @@ func TestReadLogFile(t *testing.T) {
 		t.Error(err)
 	}
 }
+
+func TestMakePrivateChangesOnlyTheLogsOfSteps(t *testing.T) {
+	const log = "logs/tuning/a/1.0.0/apply.sh-2026-01-02-030405.log"
+	want := map[string]os.FileMode{log: 0o600, log + ".err": 0o600, "logs/other.log": 0o644}
+	f := newFiles(t, map[string]string{log: "", log + ".err": "", "logs/other.log": ""})
+	for name := range want {
+		if err := os.Chmod(f.Host.Path(name), 0o644); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if err := errors.Join(f.MakePrivate(), newFiles(t, nil).MakePrivate()); err != nil {
+		t.Fatal(err)
+	}
+	for name, mode := range want {
+		if info, err := os.Stat(f.Host.Path(name)); err != nil || info.Mode() != mode {
+			t.Errorf("%s: got %v, %v, want the mode %v", name, info, err, mode)
+		}
+	}
+}

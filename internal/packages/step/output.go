@@ -39,17 +39,17 @@ type output struct {
 	errs        []error
 }
 
-// openOutput creates the log files and their parent directories.
+// openOutput creates the log files and their parent directories. They are private, because a step can print a secret.
 func openOutput(o Order, journal io.Writer) (*output, error) {
 	out := &output{remaining: o.Output, journal: journal, now: time.Now}
 	if o.Log == "" {
 		return out, nil
 	}
-	if err := os.MkdirAll(filepath.Dir(o.Log), 0o755); err != nil {
+	if err := os.MkdirAll(filepath.Dir(o.Log), 0o700); err != nil {
 		return out, fmt.Errorf("create log directory: %w", err)
 	}
 	for _, name := range []string{o.Log, o.Log + ".err"} {
-		f, err := os.OpenFile(name, os.O_CREATE|os.O_WRONLY|os.O_APPEND, 0o644)
+		f, err := os.OpenFile(name, os.O_CREATE|os.O_WRONLY|os.O_APPEND, 0o600)
 		if err != nil {
 			return out, fmt.Errorf("open log: %w", err)
 		}
