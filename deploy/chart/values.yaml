@@ -155,7 +155,7 @@ fleetPolicy:
       # wholeRacks: true
     healthGate:
       timeout: 10m
-    # Pods that must finish before a drain; values-gpu-fleet.yaml covers the common schedulers.
+    # Pods that must finish before a drain. Without any, rollouts evict jobs. values-gpu-fleet.yaml covers the common schedulers.
     # protectedPods:
     #   - matchExpressions: [{key: batch.kubernetes.io/job-name, operator: Exists}]
     # When rollouts and planned maintenance may start; see docs/guides/maintenance.md.

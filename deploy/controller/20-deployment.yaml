@@ -36,6 +36,24 @@ spec:
           operator: Exists
         - key: CriticalAddonsOnly
           operator: Exists
+      affinity:
+        nodeAffinity:
+          preferredDuringSchedulingIgnoredDuringExecution:
+          - preference:
+              matchExpressions:
+              - key: nvidia.com/gpu.present
+                operator: DoesNotExist
+              - key: cloud.google.com/gke-accelerator
+                operator: DoesNotExist
+              - key: kubernetes.azure.com/accelerator
+                operator: DoesNotExist
+              - key: k8s.amazonaws.com/accelerator
+                operator: DoesNotExist
+              - key: eks.amazonaws.com/instance-gpu-name
+                operator: DoesNotExist
+              - key: karpenter.k8s.aws/instance-gpu-name
+                operator: DoesNotExist
+            weight: 100
       topologySpreadConstraints:
         - labelSelector:
             matchLabels:

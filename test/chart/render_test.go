@@ -181,3 +181,14 @@ func TestMonitoringValues(t *testing.T) {
 		}
 	})
 }
+
+func TestControllerPrefersNodesWithoutGPUs(t *testing.T) {
+	t.Parallel()
+	tier.Integration(t) // it builds helm
+	const own = `--set-json=controller.affinity={"nodeAffinity":{"preferredDuringSchedulingIgnoredDuringExecution":[{"weight":1,"preference":{"matchExpressions":[{"key":"mine","operator":"Exists"}]}}]}}`
+	for _, template := range []string{"controller/deployment.yaml", "controller/standby.yaml"} {
+		out, err := render(t, own, "--show-only=templates/"+template)
+		must.NoError(t, err)
+		expectTexts(t, strings.Join(strings.Fields(out), " "), true, "key: nvidia.com/gpu.present operator: DoesNotExist", "key: mine operator: Exists")
+	}
+}

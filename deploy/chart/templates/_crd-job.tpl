@@ -39,7 +39,8 @@ spec:
       {{- include "fettle.controllerPod" (list $root "fettle-crds") | nindent 6 }}
       {{- include "fettle.runAnywhere" (dict "leaveAfter" (dict "unreachable" 0)) | nindent 6 }}
       restartPolicy: Never
-      affinity: {{ mergeOverwrite (include "fettle.standbyAffinity" . | fromYaml) (pick ($root.Values.controller.affinity | default dict) "nodeAffinity") | toJson }}
+      {{- $affinity := mergeOverwrite (include "fettle.standbyAffinity" . | fromYaml) (pick ($root.Values.controller.affinity | default dict) "nodeAffinity") }}
+      affinity: {{ include "fettle.awayFromGPUs" (list $root $affinity) | fromYaml | toJson }}
       containers:
         - name: crds
           {{- include "fettle.controllerContainer" $root | nindent 10 }}

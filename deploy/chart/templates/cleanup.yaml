@@ -123,7 +123,7 @@ spec:
       restartPolicy: Never
       # Avoid nodes on which a Fettle pod is still terminating, because they are probably unresponsive.
       affinity:
-        {{- with (.Values.controller.affinity).nodeAffinity }}
+        {{- with (include "fettle.awayFromGPUs" (list . .Values.controller.affinity) | fromYaml).nodeAffinity }}
         nodeAffinity: {{- toYaml . | nindent 10 }}
         {{- end }}
         podAntiAffinity:

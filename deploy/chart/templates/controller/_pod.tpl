@@ -86,6 +86,23 @@ tolerations:
   {{- end }}
 {{- end }}
 
+{{/*
+fettle.awayFromGPUs renders an affinity that also prefers the nodes without GPUs. Users' code runs on the others, and the controller's
+token gives root on every node. Its argument is (list ROOT AFFINITY).
+*/}}
+{{- define "fettle.awayFromGPUs" }}
+  {{- $affinity := last . | default dict | deepCopy }}
+  {{- $key := "preferredDuringSchedulingIgnoredDuringExecution" }}
+  {{- $expressions := list }}
+  {{- range (first .).Values.gpu.nodeLabels }}{{ $expressions = append $expressions (dict "key" . "operator" "DoesNotExist") }}{{ end }}
+  {{- with $expressions }}
+    {{- $nodes := $affinity.nodeAffinity | default dict }}
+    {{- $_ := set $nodes $key (append (get $nodes $key | default list) (dict "weight" 100 "preference" (dict "matchExpressions" .))) }}
+    {{- $_ = set $affinity "nodeAffinity" $nodes }}
+  {{- end }}
+  {{- toYaml $affinity }}
+{{- end }}
+
 {{/* fettle.standbyAffinity renders the standby's default affinity. The scheduler does not prefer nodes without tolerated taints. */}}
 {{- define "fettle.standbyAffinity" -}}
 # A node that runs another replica is probably healthy.

@@ -38,9 +38,7 @@ spec:
         {{- with .Values.controller.tolerations }}
         {{- toYaml . | nindent 8 }}
         {{- end }}
-      {{- with .Values.controller.affinity }}
-      affinity: {{- toYaml . | nindent 8 }}
-      {{- end }}
+      affinity: {{- include "fettle.awayFromGPUs" (list . .Values.controller.affinity) | nindent 8 }}
       topologySpreadConstraints:
         {{- $byNode := dict "maxSkew" 1 "topologyKey" "kubernetes.io/hostname" "whenUnsatisfiable" "ScheduleAnyway" }}
         {{- range .Values.controller.topologySpreadConstraints | default (list $byNode) }}

@@ -27,7 +27,8 @@ spec:
       # A node that is not ready may be unable to start the pod. Kubernetes does not evict it while no node is ready.
       {{- include "fettle.runAnywhere" (dict "leaveAfter" (dict "unreachable" 30 "not-ready" 120) "tolerations" .Values.controller.standby.tolerations) | nindent 6 }}
       {{- $inherited := pick (.Values.controller.affinity | default dict) "nodeAffinity" | deepCopy }}
-      affinity: {{- mergeOverwrite (include "fettle.standbyAffinity" . | fromYaml) $inherited (.Values.controller.standby.affinity | default dict) | toYaml | nindent 8 }}
+      {{- $affinity := mergeOverwrite (include "fettle.standbyAffinity" . | fromYaml) $inherited (.Values.controller.standby.affinity | default dict) }}
+      affinity: {{- include "fettle.awayFromGPUs" (list . $affinity) | nindent 8 }}
       containers:
         - name: controller
           {{- include "fettle.controllerContainer" . | nindent 10 }}
