@@ -68,7 +68,15 @@ func TestReportIsSavedBeforeTheReboot(t *testing.T) {
 			t.Errorf("after the fault %q, the reports are %q, want %q", fault, got, want)
 		}
 	}
-	run("nodeagent apply --wait -f /srv/nodewright.yaml --image gpu-bug-report=/srv/package")
+	withoutReload := func(command string) {
+		t.Helper()
+		const lastLoad = "systemctl show --property=GeneratorsStartTimestampMonotonic,UnitsLoadTimestampMonotonic"
+		before := run(lastLoad)
+		if run(command); run(lastLoad) != before {
+			t.Errorf("%s has reloaded systemd", command)
+		}
+	}
+	withoutReload("nodeagent apply --wait -f /srv/nodewright.yaml --image gpu-bug-report=/srv/package")
 	rebootWith("none", "True", "")
 	report("first", "False")
 	await.For(t, "the first report", func(ctx context.Context) error {
@@ -77,5 +85,5 @@ func TestReportIsSavedBeforeTheReboot(t *testing.T) {
 	})
 	rebootWith("second", "False", "first complete\nsecond complete\n")
 	rebootWith("hang", "False", "second complete\nhang")
-	run("nodeagent uninstall gpu-bug-report --wait; test $(systemctl is-active gpu-bug-report) = inactive; test ! -e /etc/gpu-bug-report.sh")
+	withoutReload("nodeagent uninstall gpu-bug-report --wait; test $(systemctl is-active gpu-bug-report) = inactive; test ! -e /etc/gpu-bug-report.sh")
 }

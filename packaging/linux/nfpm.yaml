@@ -41,11 +41,13 @@ overrides:
   deb:
     depends: [systemd, init-system-helpers]
     scripts:
+      preinstall: packaging/linux/deb/preinst
       postinstall: packaging/linux/deb/postinst
       preremove: packaging/linux/deb/prerm
       postremove: packaging/linux/deb/postrm
   rpm:
     scripts:
+      preinstall: packaging/linux/rpm/pre
       postinstall: packaging/linux/rpm/post
       preremove: packaging/linux/rpm/preun
       postremove: packaging/linux/rpm/postun

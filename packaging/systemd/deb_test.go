@@ -131,6 +131,16 @@ func TestDebLifecycle(t *testing.T) {
 			t.Error("the sealing key changed")
 		}
 	})
+	step("upgrade reloads systemd only if the unit has changed", func(t *testing.T) {
+		const lastLoad = "systemctl show --property=GeneratorsStartTimestampMonotonic,UnitsLoadTimestampMonotonic"
+		for edit, want := range map[string]bool{"true": false, "echo '# older' >> /usr/lib/systemd/system/nodeagent.service": true} {
+			before := f.sh(t, lastLoad)
+			f.sh(t, edit+"; "+installNew)
+			if reloaded := f.sh(t, lastLoad) != before; reloaded != want || f.show(t, "NeedDaemonReload") != "no" {
+				t.Errorf("after %q: reloaded is %t, and NeedDaemonReload is %s", edit, reloaded, f.show(t, "NeedDaemonReload"))
+			}
+		}
+	})
 	step("upgrade leaves a stopped or disabled agent as it is", func(t *testing.T) {
 		f.sh(t, "systemctl stop nodeagent; "+installNew)
 		f.expectUnit(t, "inactive", "enabled")

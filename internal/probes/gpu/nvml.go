@@ -41,7 +41,7 @@ var nvmlReasons = reasons.Table{
 	gpuLost, gpuNeedsReset,
 	{Name: GPUInterruptFault, Severity: reasons.Fatal, Class: reasons.Broken, Description: "the driver gets no interrupts from a GPU", Diagnosis: "search dmesg for NVRM, and check the firmware's interrupt settings", Action: "inspect the GPU and its slot"},
 	{Name: NVMLFailed, Severity: reasons.Fatal, Class: reasons.NotHardware, Driver: reasons.DriverStarting, Description: "NVML cannot be initialised", Action: "see the message for the failed call, and search dmesg for NVRM"},
-	{Name: PersistenceModeOff, Severity: reasons.Degraded, Class: reasons.NotHardware, Description: "persistence mode is off, but the configuration requires it", Action: "enable nvidia-persistenced: systemctl enable --now nvidia-persistenced"},
+	{Name: PersistenceModeOff, Severity: reasons.Degraded, Class: reasons.NotHardware, Description: "persistence mode is off, but the configuration requires it", Action: "enable nvidia-persistenced: systemctl enable --no-reload --now nvidia-persistenced"},
 	{Name: NVMLOutOfReach, Severity: reasons.Unknown, Description: "the agent lacks the permissions or device nodes to access the driver", Action: "run the agent as root; in a container it needs the driver's device nodes and permission to use them (see the GPU documentation)"},
 	{Name: NVMLNotAsked, Severity: reasons.Unknown, Description: "the nvmlprobe binary, which queries NVML, could not be run", Action: "install nvmlprobe next to nodeagent, or set the check's program option; nvmlprobe needs glibc"},
 	{Name: NVMLReleased, External: true, Severity: reasons.Unknown, Description: "NVML has been released temporarily on request, so that the driver can be replaced", Action: "wait for the release to expire"},
