@@ -197,19 +197,42 @@ func (h *Host) startUninstall(p Package, limits Limits, now time.Time) {
 	}
 }
 
-// cancelStaleInterruption drops the current interrupt if one of its members no longer waits for it. The interrupt does
-// not count as completed, so packages that still need one get a new one.
+// cancelStaleInterruption drops the current interrupt if one of its members no longer waits for it, or if it has failed and the plan
+// now has another. The interrupt does not count as completed, so packages that still need one get a new one.
 func (h *Host) cancelStaleInterruption(plan Plan) {
-	if h.Interruption == nil || plan.Hold && h.Interruption.Running || !slices.ContainsFunc(h.Interruption.Members, func(name string) bool { return !h.awaitsInterruption(plan, name) }) {
+	i := h.Interruption
+	if i == nil || plan.Hold && i.Running {
 		return
 	}
-	members := h.Interruption.Members
-	h.Interruption = nil
-	for _, r := range slices.Clone(h.Records) {
-		if slices.Contains(members, r.Name) && r.atInterruptStage() && (r.State == Skipped || r.Running) {
-			h.put(r.restart(r.Stage))
-		}
+	hasLeft := func(name string) bool { return !h.awaitsInterruption(plan, name) }
+	if !slices.ContainsFunc(i.Members, hasLeft) && (!i.Failed || h.plansInterruption(plan)) {
+		return
 	}
+	h.Interruption = nil
+	for _, r := range h.memberRecords(i.Members) {
+		if r.atInterruptStage() && r.State != Complete && (r.State != InProgress || r.Running) {
+			r = r.restart(r.Stage)
+		}
+		// A failed interrupt may have left a service dead, which an edit that needs no interrupt would not start again.
+		p := plan.packageOrStub(r.Name)
+		if i.Failures > 0 && r.Version == p.Version && len((position{Package: p, record: r}).pendingInterrupts()) == 0 {
+			r.InterruptPending = p.Interrupt != nil
+		}
+		h.put(r)
+	}
+}
+
+// plansInterruption reports whether the members of the current interrupt would get the same one again. The plan must have them.
+func (h *Host) plansInterruption(plan Plan) bool {
+	var pending []Disruption
+	for _, name := range h.Interruption.Members {
+		pending = append(pending, locate(*plan.find(name), *h).pending...)
+	}
+	if len(pending) == 0 {
+		return false
+	}
+	merged, _ := Merge(pending)
+	return merged.Type == h.Interruption.Disruption.Type && slices.Equal(merged.Services, h.Interruption.Disruption.Services)
 }
 
 // awaitsInterruption reports whether a package is in the state that is expected of a member of the current interrupt.
