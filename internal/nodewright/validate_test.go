@@ -144,7 +144,7 @@ func TestWarnings(t *testing.T) {
 		{name: "a loose version", change: editTuning(func(p *pkg) { p.Version = "1.2" }), wantText: `"1.2" is not a strict semantic version`},
 		{name: "an agent image", change: editTuning(func(p *pkg) { p.AgentImageOverride = "x:1" }), wantText: "agentImageOverride has no effect"},
 		{name: "zero budget", change: func(nw *object) { nw.Spec.InterruptionBudget = &v1alpha1.InterruptionBudget{Percent: new(int32(0))} }, wantText: "one node at a time is still admitted"},
-		{name: "wait config without protected pods", change: func(nw *object) { nw.Spec.PodNonInterruptConfig = &v1alpha1.PodNonInterruptConfig{} }, wantText: "without podNonInterruptLabels"},
+		{name: "wait config for the FleetPolicy's jobs", change: func(nw *object) { nw.Spec.PodNonInterruptConfig = &v1alpha1.PodNonInterruptConfig{} }},
 		{name: "autoTaintNewNodes without runtimeRequired", change: func(nw *object) { nw.Spec.AutoTaintNewNodes = true }, wantText: "without runtimeRequired"},
 	} {
 		nw := valid()

@@ -5,11 +5,13 @@ import (
 	"maps"
 	"regexp"
 	"slices"
+	"strings"
 
 	"github.com/Masterminds/semver/v3"
 	"k8s.io/apimachinery/pkg/api/resource"
 
 	"github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/packages/stages"
 )
 
 // Warnings returns warnings for settings that are valid in a cluster but probably unintended.
@@ -22,15 +24,28 @@ func Warnings(nw *v1alpha1.NodeWright) []string {
 	if spec.AutoTaintNewNodes && !spec.RuntimeRequired {
 		all = append(all, "spec.autoTaintNewNodes has no effect without runtimeRequired")
 	}
-	if spec.PodNonInterruptConfig != nil && isEmpty(spec.PodNonInterruptLabels) {
-		all = append(all, "spec.podNonInterruptConfig has no effect without podNonInterruptLabels, here or in the FleetPolicy")
-	}
 	all = append(all, PackageWarnings(nw)...)
 	if interrupts(spec) && spec.InterruptionBudget == nil && spec.DeploymentPolicy == "" {
 		all = append(all, "spec has neither interruptionBudget nor deploymentPolicy: all selected nodes are interrupted at once, unless a FleetPolicy limits that")
 	}
 	if b := spec.InterruptionBudget; b != nil && (b.Count != nil && *b.Count == 0 || b.Percent != nil && *b.Percent == 0) {
 		all = append(all, "spec.interruptionBudget is 0: one node at a time is still admitted; to pause the rollout, annotate it with "+v1alpha1.PauseAnnotation+"=true")
+	}
+	return all
+}
+
+// Notes describes settings that are valid and may be intended, but surprise some authors.
+func Notes(nw *v1alpha1.NodeWright) (all []string) {
+	for _, name := range slices.Sorted(maps.Keys(nw.Spec.Packages)) {
+		p := nw.Spec.Packages[name]
+		patterns := slices.Collect(maps.Keys(p.ConfigInterrupts))
+		keys := slices.DeleteFunc(slices.Sorted(maps.Keys(p.ConfigMap)), func(key string) bool {
+			return slices.ContainsFunc(patterns, func(pattern string) bool { return stages.MatchKey(pattern, key) })
+		})
+		if len(keys) > 0 {
+			all = append(all, fmt.Sprintf("spec.packages[%s].configMap: an edit of %s causes no interrupt; if it needs one, add the key to configInterrupts",
+				name, strings.Join(keys, ", ")))
+		}
 	}
 	return all
 }

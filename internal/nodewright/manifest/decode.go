@@ -36,6 +36,8 @@ type Content struct {
 	Documents map[any]map[string]any
 	// Warnings describe the skipped parts of the file, and probable mistakes.
 	Warnings []string
+	// Notes has the nodewright.Notes. It is set only for a cluster.
+	Notes []string
 
 	// locations holds the position of each object and policy, in the format of strictyaml.Error.Where. policyRefs holds
 	// the position of each NodeWright's policy reference.
@@ -245,6 +247,9 @@ func (d *decoder) nodeWright(root *yaml.Node, at string, k kind) {
 		d.keepDocument(nw, root, k)
 		d.out.policyRefs[nw] = d.location(w.nearest(root, prefix(at)+"spec.deploymentPolicy"))
 		d.warnAll(w, root, at, nodewright.Warnings(nw))
+		for _, note := range nodewright.Notes(nw) {
+			d.out.Notes = append(d.out.Notes, d.location(root)+": "+note)
+		}
 	} else {
 		d.warnAll(w, root, at, nodewright.StandaloneWarnings(nw))
 	}

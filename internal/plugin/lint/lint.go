@@ -77,6 +77,7 @@ func Check(ctx context.Context, files []cli.File) Result {
 	where := map[string]string{}
 	for _, c := range read {
 		r.NodeWrights, r.Policies, r.Warnings = append(r.NodeWrights, c.Objects...), append(r.Policies, c.Policies...), append(r.Warnings, c.Warnings...)
+		r.Notes = append(r.Notes, c.Notes...)
 		maps.Copy(r.Documents, c.Documents)
 		for _, o := range c.Others {
 			switch object := o.Object.(type) {
