@@ -9,7 +9,8 @@ repairPolicy:
     # With Approve, each repair waits for `kubectl fettle repairs approve`.
     mode: Automatic
 
-# Let these jobs finish before a drain, unless their node is broken; see docs/guides/schedulers.md.
+# Let jobs finish before a drain, unless their node is broken. Rollouts then wait for unnamed jobs too;
+# see docs/guides/schedulers.md.
 fleetPolicy:
   spec:
     protectedPods:

@@ -323,8 +323,8 @@ spec:
                 type: object
               podNonInterruptLabels:
                 description: |-
-                  podNonInterruptLabels selects the protected pods of all planned work that has no selector of its own: NodeWrights, and
-                  Maintenances and repairs that are Planned or have whenIdle. Such pods must finish before their node is drained.
+                  podNonInterruptLabels selects the protected pods of NodeWrights, and of Maintenances and repairs that are Planned or have whenIdle
+                  or finishJobs. It adds to their own selectors. Such pods must finish before their node is drained.
                 properties:
                   matchExpressions:
                     description: matchExpressions is a list of label selector requirements.
@@ -372,7 +372,8 @@ spec:
               protectedPods:
                 description: |-
                   protectedPods is like podNonInterruptLabels, but takes several selectors. A pod is protected if it matches any of them, or
-                  podNonInterruptLabels. While one is invalid, every pod is protected.
+                  podNonInterruptLabels. While one is invalid, every pod is protected. With this field, NodeWrights also wait for the jobs that no
+                  selector names.
                 items:
                   description: |-
                     A label selector is a label query over a set of resources. The result of matchLabels and

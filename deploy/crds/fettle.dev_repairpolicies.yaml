@@ -241,8 +241,9 @@ spec:
                 type: boolean
               podNonInterruptLabels:
                 description: |-
-                  podNonInterruptLabels selects protected pods, which must finish or leave before the node is drained. If it is unset,
-                  rules that are Planned or have whenIdle or finishJobs, and quarantines, use that of the FleetPolicy. {} protects no pod.
+                  podNonInterruptLabels selects protected pods, which must finish or leave before the node is drained. Rules that are
+                  Planned or have whenIdle or finishJobs add the selectors of the FleetPolicy, and if this one is unset, the jobs that no selector
+                  names. {} protects no pod.
                 properties:
                   matchExpressions:
                     description: matchExpressions is a list of label selector requirements.
@@ -299,7 +300,7 @@ spec:
                     description: |-
                       drain evicts the pods of a node within their PodDisruptionBudgets. It always waits for those that this policy's
                       podNonInterruptLabels selects. Without that field, a node that is Broken loses its jobs, unless its rule is Planned or has whenIdle
-                      or finishJobs. On any other node, it waits for the protected pods and for all that may be jobs.
+                      or finishJobs. On any other node, it waits for the protected pods and for unnamed jobs.
                     type: boolean
                 type: object
               rules:
@@ -312,10 +313,8 @@ spec:
                     finishJobs:
                       description: |-
                         finishJobs is for faults with which running jobs can finish. The node is cordoned, and its drain waits for the protected pods
-                        without a time limit. Unless this policy sets podNonInterruptLabels, it also waits for all pods that may be jobs: all but those
-                        of Deployments and DaemonSets, and idle workers of Slinky. If the fault ends without a
-                        reboot, the node returns, even from quarantine. With whenIdle, it waits for the same pods without a cordon. The steps wait for
-                        the end of a freeze.
+                        without a time limit. If the fault ends without a reboot, the node returns, even from quarantine. With whenIdle, it waits for
+                        the same pods without a cordon. The steps wait for the end of a freeze.
                       type: boolean
                     name:
                       description: name identifies the rule in the status and in its

@@ -36,7 +36,8 @@ type NodeWrightSpec struct {
 	// +optional
 	NodeSelectors metav1.LabelSelector `json:"nodeSelectors,omitempty"`
 
-	// interruptionBudget limits how many selected nodes are worked on at once. The default is all of them.
+	// interruptionBudget limits how many selected nodes are worked on at once. By default, the FleetPolicy's maxUnavailable
+	// does, also if no package has an interrupt.
 	// +optional
 	InterruptionBudget *InterruptionBudget `json:"interruptionBudget,omitempty"`
 
@@ -66,8 +67,8 @@ type NodeWrightSpec struct {
 	// +optional
 	Serial bool `json:"serial,omitempty"`
 
-	// podNonInterruptLabels selects protected pods, which must finish or leave before the node is drained. If it is empty,
-	// that of the FleetPolicy applies, which by default selects none.
+	// podNonInterruptLabels selects protected pods, which must finish or leave before the node is drained. The selectors of the
+	// FleetPolicy add to it. If that has protectedPods, so do the jobs that no selector names.
 	// +optional
 	PodNonInterruptLabels metav1.LabelSelector `json:"podNonInterruptLabels,omitempty"`
 

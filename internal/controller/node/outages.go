@@ -84,7 +84,7 @@ func (o *Outages) observe(node *corev1.Node, in outageInput) time.Duration {
 	o.Meter.Set(node.Name, why, gpus)
 	switch {
 	case why.Cause == capacity.Startup:
-		return node.CreationTimestamp.Add(capacity.StartupTime).Sub(in.now)
+		return node.CreationTimestamp.Add(nodemeta.StartupTime).Sub(in.now)
 	case node.Annotations[fettlev1alpha1.MaintenanceAnnotation] != "" && len(n.Maintenances) == 0: // a new leader reads them later
 		return unknownMaintenanceDelay
 	}

@@ -49,7 +49,12 @@ func (m *Manager) compile(ctx context.Context, nw *nodewrightv1alpha1.NodeWright
 	if err != nil {
 		return nil, err
 	}
+	failures, err := m.configs.get(ctx, view.FailuresName(nw.Name))
+	if err != nil {
+		return nil, err
+	}
 	source := view.Source{Object: nw, Policy: policy, Configs: configs, Batches: m.BatchesOf(nw), Uninstallable: uninstallable, Forbidden: forbidden}
+	source.Halted = view.HaltedIn(failures)
 	source.Protected = eviction.FleetJobs(fleet)
 	return view.Compile(source, previous), nil
 }

@@ -17,11 +17,15 @@ import (
 // activateConfigs activates the deferred configs that may be applied now, and returns why the others stay deferred.
 func (m *Manager) activateConfigs(ctx context.Context, w *view.NodeWright, rows []ledger.Row) ([]status.Note, error) {
 	var notes []status.Note
-	if !m.o.Leadership.IsLeader() {
+	if !m.o.Leadership.IsLeader() || len(w.DeferredConfigs) == 0 {
 		return nil, nil
 	}
+	failures, err := m.Failures(ctx, w)
+	if err != nil {
+		return nil, err
+	}
 	for _, pkg := range w.DeferredConfigs {
-		note := deferralReason(w, pkg, rows)
+		note := deferralReason(w, pkg, rows, w.HaltedBefore || failures.Harm.Halting != "")
 		if note.Reason != "" {
 			notes = append(notes, note)
 			continue
@@ -53,8 +57,8 @@ func (m *Manager) ActivateConfig(ctx context.Context, w *view.NodeWright, pkg st
 // deferralReason returns why the desired config of a package cannot be activated yet, or the zero Note if it can. It
 // can be activated if no node has started the package, every node has finished it, or a node has failed at a stage that
 // uses the config. A node that fails the health gate also counts as failed. Otherwise all other nodes would have to run
-// the broken config before it could be fixed. For the same reason, a rollback waits only for an uninstall.
-func deferralReason(w *view.NodeWright, pkg string, rows []ledger.Row) status.Note {
+// the broken config before it could be fixed. For the same reason, a rollback or a halted rollout waits only for an uninstall.
+func deferralReason(w *view.NodeWright, pkg string, rows []ledger.Row, halted bool) status.Note {
 	if w.Paused && !w.IsRolledBack() {
 		return deferredNote(pkg, status.Paused, "the NodeWright is paused")
 	}
@@ -85,7 +89,7 @@ func deferralReason(w *view.NodeWright, pkg string, rows []ledger.Row) status.No
 			unfinished = append(unfinished, rows[i].Node.Name)
 		}
 	}
-	broken := failed || w.IsRolledBack()
+	broken := failed || halted || w.IsRolledBack()
 	if broken || !started || len(unfinished) == 0 {
 		return status.Note{}
 	}

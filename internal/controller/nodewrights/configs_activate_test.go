@@ -34,7 +34,7 @@ func TestConfigDeferralReason(t *testing.T) {
 		{"one node waits for the health gate", []ledger.Row{at("config", "complete", planner.AwaitsHealth), waits}, status.NodesNotFinished},
 		{"one node failed the health gate", []ledger.Row{at("config", "complete", planner.HealthNotRestored), waits}, ""},
 	} {
-		if got := deferralReason(w, "tuning", tc.rows).Reason; got != tc.want {
+		if got := deferralReason(w, "tuning", tc.rows, false).Reason; got != tc.want {
 			t.Errorf("%s: got reason %q, want %q", tc.name, got, tc.want)
 		}
 	}

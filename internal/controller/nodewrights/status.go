@@ -9,6 +9,7 @@ import (
 
 	"github.com/go-logr/logr"
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/utils/ptr"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
@@ -67,6 +68,8 @@ type rolloutCounter struct {
 	notes []status.Note
 	// unready describes the gate objects that a batch has left unready.
 	unready []string
+	// count is that of the last compartment in the last pass, which may have given it a default.
+	count *int32
 }
 
 // counterFor returns the counter of a NodeWright, and creates it if necessary. The caller must hold mu.
@@ -140,13 +143,14 @@ func (s *Status) setNotes(w *view.NodeWright, notes []status.Note) {
 	}
 }
 
-// SetUnready records the gate objects that a batch of a NodeWright has left unready, and reports whether they changed.
-func (s *Status) SetUnready(w *view.NodeWright, unready []string) bool {
+// SetRollout records a pass's rollout and the gate objects that its batch has left unready, and reports whether the status changes.
+func (s *Status) SetRollout(w *view.NodeWright, r *planner.Rollout, unready []string) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	t := s.counterFor(w)
-	changed := !slices.Equal(t.unready, unready)
-	t.unready = unready
+	count := r.Compartments[len(r.Compartments)-1].Count
+	changed := !slices.Equal(t.unready, unready) || !ptr.Equal(t.count, count)
+	t.unready, t.count = unready, count
 	return changed
 }
 
@@ -177,7 +181,10 @@ func (s *Status) Reports() []status.Report {
 
 // summary returns the status inputs that are not specific to a node.
 func (c *rolloutCounter) summary() status.RolloutInfo {
-	return status.RolloutInfo{Compartments: c.compiled.Layout.Compartments, Notes: slices.Concat(c.compiled.Problems, c.compiled.Warnings, c.notes), Unready: c.unready, Uninstallable: c.compiled.Uninstallable}
+	compartments := slices.Clone(c.compiled.Layout.Compartments)
+	compartments[len(compartments)-1].Count = c.count
+	return status.RolloutInfo{Compartments: compartments, Notes: slices.Concat(c.compiled.Problems, c.compiled.Warnings, c.notes), Unready: c.unready,
+		ConfigPending: len(c.compiled.DeferredConfigs) > 0 && !c.compiled.Deleting, Uninstallable: c.compiled.Uninstallable}
 }
 
 // CountRow updates a node's count with the fields that only a pass can compute, and reports whether they changed.

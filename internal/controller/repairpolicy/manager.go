@@ -87,7 +87,6 @@ func (p *Manager) List(ctx context.Context) ([]*fettlev1alpha1.RepairPolicy, err
 func (p *Manager) Evaluate(ctx context.Context, cluster *view.Cluster, policies []*fettlev1alpha1.RepairPolicy, fleet repair.Fleet) (map[string]*repair.Result, error) {
 	results := map[string]*repair.Result{}
 	var errs []error
-	fleet.Protected = cluster.Snapshot.Protected
 	fleet.Unusable = p.checkTemplates(ctx, cluster, policies)
 	fleet.CannotDelete = p.checkDeletion(ctx, cluster, policies)
 	for _, policy := range policies {

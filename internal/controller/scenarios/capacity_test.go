@@ -13,6 +13,7 @@ import (
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/decide/capacity"
+	"github.com/fettle-dev/fettle/internal/decide/nodemeta"
 	"github.com/fettle-dev/fettle/internal/packages/stages"
 	pluginfleet "github.com/fettle-dev/fettle/internal/plugin/fleet"
 	"github.com/fettle-dev/fettle/test/e2e/stack"
@@ -161,12 +162,12 @@ func TestCapacityOfANodeThatNeverEntersService(t *testing.T) {
 	t.Parallel()
 	onCapacityPool(t, func(t *testing.T, p *capacityPool) {
 		p.f.addNode(t, "new", p.name)
-		time.Sleep(capacity.StartupTime - time.Minute)
+		time.Sleep(nodemeta.StartupTime - time.Minute)
 		if log := p.f.node(t, "new").Annotations[capacity.LogAnnotation]; log != "" {
 			t.Errorf("a joining node has the log %s", log)
 		}
 		time.Sleep(3 * time.Minute)
-		if lost := p.lost("node"); math.Round(lost["startup/Joining"]/60) != capacity.StartupTime.Minutes() {
+		if lost := p.lost("node"); math.Round(lost["startup/Joining"]/60) != nodemeta.StartupTime.Minutes() {
 			t.Errorf("got %v", lost)
 		}
 		p.assertHistory(1, 120)

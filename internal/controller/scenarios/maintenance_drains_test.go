@@ -36,11 +36,14 @@ func hangsAfter(grace time.Duration) func(*corev1.Pod) {
 	}
 }
 
-// runOnFirstNode creates a Ready pod that ends as soon as it is evicted.
+// ofDeployment is a label that makes a pod a service. A real cluster would delete a pod whose owner does not exist.
+const ofDeployment = "pod-template-hash"
+
+// runOnFirstNode creates a Ready pod of a service that ends as soon as it is evicted.
 func (p *pool) runOnFirstNode(name string, changes ...func(*corev1.Pod)) *corev1.Pod {
 	p.t.Helper()
 	pod := &corev1.Pod{
-		ObjectMeta: metav1.ObjectMeta{Namespace: namespace, Name: name, Labels: map[string]string{"app.kubernetes.io/name": name}},
+		ObjectMeta: metav1.ObjectMeta{Namespace: namespace, Name: name, Labels: map[string]string{"app.kubernetes.io/name": name, ofDeployment: "1"}},
 		Spec:       corev1.PodSpec{NodeName: p.Name(0), TerminationGracePeriodSeconds: new(int64(0)), Containers: []corev1.Container{{Name: "main", Image: "job"}}},
 	}
 	for _, change := range changes {

@@ -132,7 +132,7 @@ func TestWhenIdleTakesNeitherCordonNorBudget(t *testing.T) {
 
 func TestWaysPastTheDefaultProtection(t *testing.T) {
 	t.Parallel()
-	for _, setting := range []string{"urgency: Urgent", "podNonInterruptLabels: {}", "podNonInterruptLabels: {matchLabels: {other: job}}"} {
+	for _, setting := range []string{"urgency: Urgent", "podNonInterruptLabels: {}"} {
 		t.Run(setting, func(t *testing.T) {
 			simulate(t, onPool(func(p *pool) {
 				p.rebootOrder(1)

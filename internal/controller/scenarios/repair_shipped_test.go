@@ -59,9 +59,7 @@ func TestWhenIdleWithoutProtectedPodsIsAWarning(t *testing.T) {
 	simulate(t, onPool(func(p *pool) {
 		warns := p.shows("repairpolicy/"+p.name, specWarning, "NoProtectedPods")
 		p.policy("rules: [{name: gpu, whenIdle: true, when: [{check: " + gpuCheck + "}], steps: [{reboot: {}}]}]")
-		p.awaitState("the warning", warns)
-		p.patch("fleetpolicy/default", "{podNonInterruptLabels: {matchLabels: {job: training}}}")
-		p.awaitState("its end", p.policyIs(fettlev1alpha1.RepairPolicySpecWarning, false))
+		p.assertAfter(time.Minute, p.policyIs(fettlev1alpha1.RepairPolicySpecWarning, false))
 		p.patch("repairpolicy/"+p.name, "{podNonInterruptLabels: {}}")
 		p.awaitState("the warning about an empty selector", warns)
 	}))

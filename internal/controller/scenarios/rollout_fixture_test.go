@@ -132,7 +132,7 @@ func (f *fixture) awaitCondition(t *testing.T, nodeWright, condition, reason str
 
 func (f *fixture) createPod(t *testing.T, name, node string, finalizers ...string) *corev1.Pod {
 	t.Helper()
-	p := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: namespace, Name: name, Labels: map[string]string{"app": name}, Finalizers: finalizers}, Spec: corev1.PodSpec{
+	p := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: namespace, Name: name, Labels: map[string]string{"app": name, ofDeployment: "1"}, Finalizers: finalizers}, Spec: corev1.PodSpec{
 		NodeName: node, TerminationGracePeriodSeconds: new(int64(0)), Containers: []corev1.Container{{Name: "main", Image: "example.com/web"}}}}
 	f.create(t, p)
 	return p

@@ -91,10 +91,11 @@ func TestNodeMetadataFollowsRollout(t *testing.T) {
 		if n := f.node(t, "theirs"); !n.Spec.Unschedulable || n.Annotations[cordon]+n.Annotations[nodemeta.CordonRecord] != "" {
 			t.Errorf("node cordoned by a user: got cordoned %v and annotations %v, want the user's cordon only", n.Spec.Unschedulable, n.Annotations)
 		}
+		// The node itself is written for the cordon, for the baseline when the work starts, and at the end.
 		// The lifecycle conditions change up to three times, and a protected pod adds MaintenancePlanned and its removal. The last
 		// write also has the conditions of the work.
 		statusWrites := map[string]int{"ours": 5, "theirs": 3}
-		for name, want := range map[string]int{"ours": 4 + min(int(outageWrites.Load()), 1), "theirs": 2} { // on "ours", two writes revert the manual edits
+		for name, want := range map[string]int{"ours": 5 + min(int(outageWrites.Load()), 1), "theirs": 3} { // on "ours", two writes revert the manual edits
 			writes := f.writesSince(mark).Where(func(r memapi.Request) bool {
 				return r.Resource == "nodes" && r.Name == name && r.Verb == "patch" && r.Code == 200
 			})

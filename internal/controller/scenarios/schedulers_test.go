@@ -38,7 +38,7 @@ func (p *pool) protectCommonJobs() {
 func (p *pool) runLabelled(name, list string) *corev1.Pod {
 	set, err := labels.ConvertSelectorToLabelsMap(list)
 	must.NoError(p.t, err)
-	return p.runOnFirstNode(name, func(pod *corev1.Pod) { pod.Labels = set })
+	return p.runOnFirstNode(name, func(pod *corev1.Pod) { pod.Labels = labels.Merge(pod.Labels, set) }) // only a selector protects it
 }
 
 func TestShippedSelectorsProtectJobs(t *testing.T) {
@@ -57,15 +57,6 @@ func TestShippedSelectorsProtectJobs(t *testing.T) {
 				p.rebootOrder(2)
 				p.protectCommonJobs()
 				job := p.runLabelled("job", jobLabels)
-				for name, neverEnds := range map[string]string{
-					"ray":       "ray.io/is-ray-node=yes",
-					"lws":       "leaderworkerset.sigs.k8s.io/name=a,kueue.x-k8s.io/podset=main",
-					"mpi":       kubeflow + "mpi-operator",
-					"slinky":    slinkyBusy + "=false",
-					"soperator": "slurm.nebius.ai/worker=true",
-				} {
-					p.runLabelled(name, neverEnds)
-				}
 				p.startEverywhere(work)
 				p.awaitState("the idle node to go first", p.hasBooted(1, 1), p.hasCordon(p.Name(0)))
 				p.assertAfter(time.Minute, p.podRuns(job, true), work.waitsFor(p, p.Name(0), "NonInterruptPodsRunning"))
@@ -158,18 +149,18 @@ func TestKueueRecipeReachesEveryNode(t *testing.T) {
 	}
 }
 
-func TestSoperatorRecipeKeepsTheWorker(t *testing.T) {
+func TestSoperatorWorkerIsAJob(t *testing.T) {
 	t.Parallel()
 	tier.Integration(t)
 	for name, start := range map[string]func(*server){
-		"rollout":       func(s *server) { s.rollOut(s.node) },
-		"request":       func(s *server) { s.request(s.node, reboot) },
-		"urgent repair": func(s *server) { s.begin(rebootXid) },
+		"rollout": func(s *server) { s.rollOut(s.node) },
+		"request": func(s *server) { s.request(s.node, reboot) },
+		"repair":  func(s *server) { s.begin(eccErrors) },
 	} {
 		t.Run(name, func(t *testing.T) {
 			onServer(t, func(s *server) {
-				s.setValues(manual.YAML(s.t, schedulersGuide, "Soperator"))
-				worker := s.runLabelled("worker", "slurm.nebius.ai/worker=true")
+				s.protectCommonJobs()
+				worker := s.runOnFirstNode("worker", ownedBy("StatefulSet"), withOneGPU)
 				s.f.settle()
 				start(s)
 				s.after(time.Hour, s.hasCordon(s.node), s.podRuns(worker, true))

@@ -23,11 +23,11 @@ func TestServiceLetsTheJobsFinish(t *testing.T) {
 	})
 }
 
-func TestServiceWithoutAJobSelectorWaitsForAllButDeployments(t *testing.T) {
+func TestServiceWithoutAJobSelectorWaitsForUnnamedJobs(t *testing.T) {
 	t.Parallel()
 	onServer(t, func(s *server) {
 		s.runPod("exporter", "DaemonSet")
-		s.runPod("trainer", "StatefulSet")
+		s.runPod("trainer", "Workflow")
 		s.runPod("web", "ReplicaSet")
 		s.begin(eccErrors)
 		s.after(time.Hour, s.history(s.node, waitsForJobs), s.runs("exporter", "trainer", "web"))

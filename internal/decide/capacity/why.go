@@ -83,9 +83,6 @@ func fault(reason string) Why {
 	return Why{Fault, reason}
 }
 
-// StartupTime is how long a new node may take to accept its first pods before that counts as an outage.
-const StartupTime = 15 * time.Minute
-
 // Node is the input of the decision for one node.
 type Node struct {
 	*corev1.Node
@@ -113,7 +110,7 @@ func (n Node) Why(now time.Time) Why {
 	if TakesPods(n.Node, problems) {
 		return Why{}
 	}
-	isNew := !n.Served && len(n.Log.Entries) == 0 && now.Sub(n.CreationTimestamp.Time) < StartupTime
+	isNew := !n.Served && len(n.Log.Entries) == 0 && now.Sub(n.CreationTimestamp.Time) < nodemeta.StartupTime
 	if isNew && !n.Spec.Unschedulable {
 		return joining
 	}

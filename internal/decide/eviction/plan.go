@@ -6,7 +6,6 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/labels"
 
 	"github.com/fettle-dev/fettle/internal/decide/podstate"
 	"github.com/fettle-dev/fettle/internal/decide/tolerations"
@@ -29,8 +28,7 @@ type Config struct {
 	Namespace string
 	// NodeNotReady only explains why pods do not terminate. It ends no wait, because containers outlive the kubelet and the runtime.
 	NodeNotReady bool
-	// Maintenance is nil for a NodeWright, whose drain skips kube-system pods and pods that tolerate the cordon.
-	Maintenance *Maintenance
+	State        State
 }
 
 // DefaultConfig returns the Config for a NodeWright without a drainConfig.
@@ -75,15 +73,12 @@ var unschedulableTaint = corev1.Taint{Key: corev1.TaintNodeUnschedulable, Effect
 // criticalPriority is the lowest priority of system-critical pods (scheduling.SystemCriticalPriority).
 const criticalPriority = 2_000_000_000
 
-// skips reports whether a drain leaves a pod on the node because it has ended, belongs to the node, or would
-// return immediately.
+// skips reports whether a drain leaves a pod on the node because it has ended or belongs to the node.
 func (c Config) skips(pod *corev1.Pod) bool {
 	_, mirror := pod.Annotations[corev1.MirrorPodAnnotationKey]
 	owner := metav1.GetControllerOf(pod)
 	daemon := c.IgnoreDaemonSets && owner != nil && owner.Kind == "DaemonSet"
-	belongsToNode := mirror || daemon
-	exempt := c.Maintenance == nil && (pod.Namespace == metav1.NamespaceSystem || toleratesCordon(pod))
-	return podstate.HasEnded(pod) || belongsToNode || exempt
+	return podstate.HasEnded(pod) || mirror || daemon
 }
 
 // IsOwn reports whether a pod is part of Fettle.
@@ -123,19 +118,19 @@ type Plan struct {
 	Skipped []*corev1.Pod
 	// Left describes the skipped pods that a user would expect to be gone.
 	Left []Remaining
-	// Move holds Fettle's own pods that can run elsewhere, once all other pods are evicted. The drain of a Maintenance tries to
-	// evict them, but does not wait for them.
+	// Move holds Fettle's own pods that can run elsewhere, once all other pods are evicted. The drain tries to evict
+	// them, but does not wait for them.
 	Move []*corev1.Pod
 }
 
 // setAside adds a pod to the plan if the drain does not wait for it, and reports whether it did.
 func (c Config) setAside(p *Plan, pod *corev1.Pod) bool {
-	switch reason := c.Maintenance.exemption(pod); {
+	switch reason := c.State.exemption(pod); {
 	case podstate.HasEnded(pod):
 		return true
 	case c.skips(pod):
-	case c.Maintenance != nil && c.IsOwn(pod):
-		if c.Maintenance.canMove(pod) {
+	case c.IsOwn(pod):
+		if c.State.canMove(pod) {
 			p.Move = append(p.Move, pod)
 		}
 	case reason != "":
@@ -169,26 +164,24 @@ func (p *Plan) hasPodsToEvict() bool {
 // them may run the drain.
 func (c Config) Plan(pods []corev1.Pod) Plan {
 	var p Plan
-	var regular, critical, own, overdue []*corev1.Pod
+	var regular, critical, overdue []*corev1.Pod
 	regularRemain := false // whether a non-critical pod is still on the node
 	for i := range pods {
 		pod := &pods[i]
 		if c.setAside(&p, pod) {
 			continue
 		}
-		if c.Maintenance.isOverdue(pod) {
+		if c.State.isOverdue(pod) {
 			overdue = append(overdue, pod)
 			continue
 		}
 		isCritical := pod.Spec.Priority != nil && *pod.Spec.Priority >= criticalPriority
-		regularRemain = regularRemain || !isCritical && !c.IsOwn(pod)
+		regularRemain = regularRemain || !isCritical
 		switch reason := c.blockReason(pod); {
 		case pod.DeletionTimestamp != nil:
 			p.Remaining = append(p.Remaining, c.TerminatingPod(pod))
 		case reason != "":
 			p.Remaining = append(p.Remaining, RemainingPod(pod, reason, reasonMessages[reason]))
-		case c.IsOwn(pod):
-			own = append(own, pod)
 		case isCritical:
 			critical = append(critical, pod)
 		default:
@@ -212,9 +205,6 @@ func (c Config) Plan(pods []corev1.Pod) Plan {
 	}
 	if p.hasPodsToEvict() {
 		p.Move = nil
-		hold(own, AfterOthers)
-	} else {
-		p.Evict = own
 	}
 	c.addOverdue(&p, overdue)
 	return p
@@ -223,7 +213,7 @@ func (c Config) Plan(pods []corev1.Pod) Plan {
 var reasonMessages = map[Reason]string{
 	UnmanagedPod:     "no controller would recreate it: delete it, or set drainConfig.force",
 	EmptyDirData:     "its emptyDir volumes would be lost: delete it, or set drainConfig.deleteEmptyDirData",
-	AfterOthers:      "system-critical pods and Fettle's own are evicted last",
+	AfterOthers:      "system-critical pods are evicted last",
 	BlockedByOthers:  "not evicted while other pods block the drain",
 	Replacement:      "came to the cordoned node during the drain",
 	NoOtherNode:      "no other node is schedulable",
@@ -231,35 +221,8 @@ var reasonMessages = map[Reason]string{
 	Unconfirmed:      "may still run: neither the kubelet nor the agent reports",
 }
 
-// Protected returns the pods that match any of the selectors and must finish on their own before the node is drained. PossibleJobs
-// must be the last.
-func Protected(pods []corev1.Pod, selectors ...labels.Selector) []Remaining {
-	var protected []Remaining
-	for i := range pods {
-		pod := &pods[i]
-		matches := func(s labels.Selector) bool { return IsJob(pod, s) }
-		switch first := slices.IndexFunc(selectors, matches); {
-		case first < 0:
-		case RunsSlurmJobs(pod):
-			protected = append(protected, RemainingPod(pod, NonInterruptPodsRunning, slurmJobsMessage))
-		case IsGuess(selectors[first]):
-			protected = append(protected, RemainingPod(pod, NonInterruptPodsRunning, NoSelectorMessage))
-		default:
-			protected = append(protected, RemainingPod(pod, NonInterruptPodsRunning, "protected by podNonInterruptLabels or protectedPods: waiting for it to finish"))
-		}
-	}
-	return protected
-}
-
-// NoSelectorMessage explains why a pod that may be a job stays.
-const NoSelectorMessage = "may be a job, although no selector names it"
-
 // NotEvicted means that the pod is on a quarantined node whose drain does not run.
 const NotEvicted Reason = "NotEvicted"
-
-// NonInterruptPodsRunning means that the pod is protected and must finish on its own, or that Slinky's budget keeps it until
-// its Slurm jobs have.
-const NonInterruptPodsRunning Reason = "NonInterruptPodsRunning"
 
 // VolumeAttached means that a volume is still attached although its pods have left. Interrupting the node now would
 // keep the volume from attaching to the pods' new nodes. It resolves without intervention unless the CSI driver fails.

@@ -7,7 +7,6 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/labels"
 )
 
 // pod returns a running pod of a ReplicaSet.
@@ -36,6 +35,11 @@ func withData(p *corev1.Pod) {
 func TestPlan(t *testing.T) {
 	strict := Config{IgnoreDaemonSets: true}
 	withOwn := Config{Namespace: "fettle"}
+	started := time.Unix(1000, 0)
+	evicting := Config{State: State{Started: started, OtherNodes: []*corev1.Node{{}}}}
+	system := func(p *corev1.Pod) { p.Namespace = "kube-system" }
+	tolerant := func(p *corev1.Pod) { p.Spec.Tolerations = []corev1.Toleration{{Operator: corev1.TolerationOpExists}} }
+	late := func(p *corev1.Pod) { p.CreationTimestamp = metav1.NewTime(started.Add(time.Second)) }
 	own := func(p *corev1.Pod) {
 		p.Namespace = withOwn.Namespace
 		p.Labels["app.kubernetes.io/name"] = "controller"
@@ -51,10 +55,10 @@ func TestPlan(t *testing.T) {
 		{name: "terminated pods are skipped", config: DefaultConfig(), pods: []corev1.Pod{
 			pod("a", func(p *corev1.Pod) { p.Status.Phase = corev1.PodSucceeded }), pod("b", func(p *corev1.Pod) { p.Status.Phase = corev1.PodFailed })}},
 		{name: "mirror pods are skipped", config: Config{}, pods: []corev1.Pod{pod("a", func(p *corev1.Pod) { p.Annotations = map[string]string{corev1.MirrorPodAnnotationKey: "x"} })}},
-		{name: "kube-system pods are skipped", config: DefaultConfig(), pods: []corev1.Pod{pod("a", func(p *corev1.Pod) { p.Namespace = "kube-system" })}},
-		{name: "pods that tolerate a cordon are skipped", config: DefaultConfig(), pods: []corev1.Pod{pod("a", func(p *corev1.Pod) {
-			p.Spec.Tolerations = []corev1.Toleration{{Key: corev1.TaintNodeUnschedulable, Operator: corev1.TolerationOpExists}}
-		})}},
+		{name: "kube-system pods are evicted", config: evicting, pods: []corev1.Pod{pod("a", system)}, take: []string{"a"}},
+		{name: "kube-system pods stay without another node", config: DefaultConfig(), pods: []corev1.Pod{pod("a", system)}},
+		{name: "pods that tolerate a cordon are evicted", config: evicting, pods: []corev1.Pod{pod("a", tolerant)}, take: []string{"a"}},
+		{name: "their replacements stay", config: evicting, pods: []corev1.Pod{pod("a", tolerant, late), pod("b", late)}, take: []string{"b"}},
 		{name: "DaemonSet pods are skipped", config: DefaultConfig(), pods: []corev1.Pod{pod("a", ofDaemonSet)}},
 		{name: "DaemonSet pods are evicted without ignoreDaemonSets", config: Config{Force: true}, pods: []corev1.Pod{pod("a", ofDaemonSet)}, take: []string{"a"}},
 		{name: "nothing blocks by default", config: DefaultConfig(), pods: []corev1.Pod{pod("a", unmanaged), pod("b", withData)}, take: []string{"a", "b"}},
@@ -63,9 +67,7 @@ func TestPlan(t *testing.T) {
 		{name: "a terminating pod does not block", config: strict, pods: []corev1.Pod{pod("a", unmanaged, deleting), pod("b")}, take: []string{"b"}, left: map[string]Reason{"a": Terminating}},
 		{name: "critical pods are evicted last", config: DefaultConfig(), pods: []corev1.Pod{pod("a", critical), pod("b")}, take: []string{"b"}, left: map[string]Reason{"a": AfterOthers}},
 		{name: "critical pods wait for terminating pods", config: DefaultConfig(), pods: []corev1.Pod{pod("a", critical), pod("b", deleting)}, left: map[string]Reason{"a": AfterOthers, "b": Terminating}},
-		{name: "Fettle's pods wait for other critical pods", config: withOwn, pods: []corev1.Pod{pod("a", critical, own), pod("b", critical)}, take: []string{"b"}, left: map[string]Reason{"a": AfterOthers}},
-		{name: "Fettle's pods are last without a priority too", config: withOwn, pods: []corev1.Pod{pod("a", own), pod("b", critical)}, take: []string{"b"}, left: map[string]Reason{"a": AfterOthers}},
-		{name: "Fettle's pods leave once the others are evicted", config: withOwn, pods: []corev1.Pod{pod("a", own), pod("b", deleting)}, take: []string{"a"}, left: map[string]Reason{"b": Terminating}},
+		{name: "no drain waits for Fettle's pods", config: withOwn, pods: []corev1.Pod{pod("a", critical, own), pod("b", critical)}, take: []string{"b"}},
 		{name: "critical pods are evicted when no others remain", config: DefaultConfig(), pods: []corev1.Pod{pod("a", critical)}, take: []string{"a"}},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
@@ -92,17 +94,6 @@ func TestPreviewWaitsForPodsOfANotReadyNode(t *testing.T) {
 				t.Errorf("%s pod, NodeNotReady is %t: got %q, want %q", p.Name, notReady, obstacle.Reason, want)
 			}
 		}
-	}
-}
-
-func TestProtected(t *testing.T) {
-	pods := []corev1.Pod{pod("a"), pod("b", func(p *corev1.Pod) { p.Labels = nil }), pod("c", func(p *corev1.Pod) { p.Status.Phase = corev1.PodSucceeded }), pod("d", ofDaemonSet)}
-	web := labels.SelectorFromSet(labels.Set{"app": "web"})
-	if got := fmt.Sprint(Protected(pods, web)); got != "[{work a  NonInterruptPodsRunning protected by podNonInterruptLabels or protectedPods: waiting for it to finish 0} {work d  NonInterruptPodsRunning protected by podNonInterruptLabels or protectedPods: waiting for it to finish 0}]" {
-		t.Error(got)
-	}
-	if got := Protected(pods); got != nil {
-		t.Errorf("got %v without a selector", got)
 	}
 }
 

@@ -33,27 +33,3 @@ func TestOnlySlinkysBudgetIsAWaitForJobs(t *testing.T) {
 		}
 	}
 }
-
-func TestPossibleJobs(t *testing.T) {
-	for name, c := range map[string]struct {
-		apiVersion, kind string
-		busy, want       bool
-	}{
-		"a Deployment":             {apiVersion: "apps/v1", kind: "ReplicaSet"},
-		"a StatefulSet":            {apiVersion: "apps/v1", kind: "StatefulSet", want: true},
-		"a worker of Ray":          {apiVersion: "ray.io/v1", kind: "RayCluster", want: true},
-		"an idle worker of Slinky": {apiVersion: "slinky.slurm.net/v1beta1", kind: "NodeSet"},
-		"a busy worker of Slinky":  {apiVersion: "slinky.slurm.net/v1beta1", kind: "NodeSet", busy: true, want: true},
-		"a worker of Soperator":    {apiVersion: "slurm.nebius.ai/v1alpha1", kind: "NodeSet", want: true},
-	} {
-		p := pod("p")
-		p.OwnerReferences[0].APIVersion = c.apiVersion
-		p.OwnerReferences[0].Kind = c.kind
-		if c.busy {
-			p.Labels[slinkyBusyLabel] = "true"
-		}
-		if got := IsJob(&p, PossibleJobs); got != c.want {
-			t.Errorf("%s: may be a job: %t, want %t", name, got, c.want)
-		}
-	}
-}

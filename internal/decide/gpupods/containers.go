@@ -40,8 +40,8 @@ func requestsDevice(r corev1.ResourceRequirements) bool {
 	return hasClaim(r) || hasLimit(r, func(name corev1.ResourceName) bool { return strings.Contains(string(name), "/") })
 }
 
-// mayHaveGPU reports whether a pod requests a GPU. A pod does not show what its claims are for, so they count where GPUs are claimed.
-func mayHaveGPU(pod *corev1.Pod, usesDRA bool) bool {
+// MayHaveGPU reports whether a pod requests a GPU. A pod does not show what its claims are for, so they count where GPUs are claimed.
+func MayHaveGPU(pod *corev1.Pod, usesDRA bool) bool {
 	return len(containersWith(pod, requestsGPU)) > 0 || usesDRA && len(containersWith(pod, hasClaim)) > 0
 }
 

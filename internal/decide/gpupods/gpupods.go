@@ -82,7 +82,7 @@ func linkOf(pod *corev1.Pod, fault fettlev1alpha1.HostFault, usesDRA bool) (_ Li
 	switch {
 	case slices.Contains(fault.Pods, pod.Namespace+"/"+pod.Name):
 		return HasGPU, !endedBefore(pod, earliest) // before Kubernetes 1.34, the kubelet can name such pods
-	case pod.Status.Phase != corev1.PodFailed, !mayHaveGPU(pod, usesDRA):
+	case pod.Status.Phase != corev1.PodFailed, !MayHaveGPU(pod, usesDRA):
 		return 0, false
 	case pod.Status.Reason == admissionError:
 		return Rejected, fault.Class.StopsJobs() && !startOf(pod).Before(earliest)

@@ -201,12 +201,12 @@ func (f *Fleet) Update(name string, r Record, c Cause) (_ Record, keep bool) {
 	r.isNew = false
 	r.Final = r.Final || gone || f.wasRepaired(name, r.Since)
 	isQuarantined := slices.ContainsFunc(f.History(name), (*fettlev1alpha1.Maintenance).Quarantines)
-	r.Recovered = r.Late && !r.Final && !isQuarantined && f.hasEnded(node, r)
+	r.Recovered = r.Late && !r.Final && !isQuarantined && f.HasEnded(node, r)
 	return r, !r.Recovered || !r.Excused
 }
 
-// hasEnded reports whether a node no longer has the late fault of its record.
-func (f *Fleet) hasEnded(node *corev1.Node, r Record) bool {
+// HasEnded reports whether a node no longer has the late fault of its record.
+func (f *Fleet) HasEnded(node *corev1.Node, r Record) bool {
 	health := f.Health(node)
 	if r.Fault == noGPUs {
 		return planner.OffersGPUs(node, health.Host)

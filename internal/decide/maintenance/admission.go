@@ -51,7 +51,7 @@ func (v *view) endBeforeAdmission() bool {
 		return v.finish(fettlev1alpha1.MaintenanceSelfHealed, FaultGone, "the fault ended before the repair started")
 	case v.rebootedSinceRequest(firstAction(v.m)):
 		return v.finish(fettlev1alpha1.MaintenanceSucceeded, AlreadyRebooted, "the node has rebooted since the request")
-	case v.stoppedBy(planner.PolicyChanged, planner.NodeQuarantined):
+	case v.stoppedBy(planner.PolicyChanged, planner.NodeQuarantined, planner.NodeOnHold):
 		return v.finish(fettlev1alpha1.MaintenanceCancelled, string(v.Stop.Reason), v.Stop.Message())
 	case v.hasReached(expiry(v.m)):
 		return v.finish(fettlev1alpha1.MaintenanceCancelled, Expired, "expired before it could start"+previousWait(v.Maintenance))

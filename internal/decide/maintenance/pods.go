@@ -30,8 +30,8 @@ const (
 )
 
 // Eviction returns which pods the drain of a Maintenance removes now.
-func Eviction(m *fettlev1alpha1.Maintenance, h Health, now time.Time) *eviction.Maintenance {
-	e := &eviction.Maintenance{Now: now, NodeDead: h.dead(now), Started: drainStart(m)}
+func Eviction(m *fettlev1alpha1.Maintenance, h Health, now time.Time) eviction.State {
+	e := eviction.State{Now: now, NodeDead: h.dead(now), Started: drainStart(m)}
 	_, repairReboots := nextReboot(m)
 	stuckBefore := h.Unobserved.Ago(now, stuckAfter)
 	switch {
@@ -69,14 +69,9 @@ func drainClock(m *fettlev1alpha1.Maintenance, h Health, now time.Time) planner.
 	return in
 }
 
-// RecordDrainStart sets DrainStarted. Its time covers all pods on the node, even if the API server's clock is ahead.
+// RecordDrainStart sets DrainStarted.
 func RecordDrainStart(m *fettlev1alpha1.Maintenance, pods []corev1.Pod, now time.Time) {
-	at := metav1.NewTime(now.Truncate(time.Second).Add(-time.Second)) // a replacement can be created within this second
-	for i := range pods {
-		if created := pods[i].CreationTimestamp; at.Before(&created) {
-			at = created
-		}
-	}
+	at := metav1.NewTime(eviction.StartTime(pods, now))
 	ForgetDrain(m)
 	apimeta.SetStatusCondition(&m.Status.Conditions, metav1.Condition{
 		Type: DrainStarted, Status: metav1.ConditionTrue, Reason: string(fettlev1alpha1.MaintenanceDraining), LastTransitionTime: at,

@@ -32,7 +32,7 @@ func stateOf(s *fettlev1alpha1.MaintenanceStatus) progress.State {
 		return progress.State{}
 	case fettlev1alpha1.MaintenanceCancelled, fettlev1alpha1.MaintenanceQuarantined:
 		switch s.Reason {
-		case Requested, NeedsTechnician, string(planner.PolicyChanged), string(planner.NodeQuarantined):
+		case Requested, NeedsTechnician, string(planner.PolicyChanged), string(planner.NodeQuarantined), string(planner.NodeOnHold):
 			return progress.State{}
 		}
 		return progress.Failed(string(s.Phase), s.Message)

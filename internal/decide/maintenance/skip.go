@@ -27,14 +27,29 @@ func FaultStart(m *fettlev1alpha1.Maintenance) time.Time {
 	return m.CreationTimestamp.Time
 }
 
+// KeepsNodeOnHold reports whether a Maintenance has its node on hold, or drains it for that.
+func KeepsNodeOnHold(m *fettlev1alpha1.Maintenance) bool {
+	return m.Active() && Holds(m) && !m.Spec.Released && !IsCancelled(m)
+}
+
+// WasSkipped reports whether a bulk request has ended for a SkipReason.
+func WasSkipped(s *fettlev1alpha1.MaintenanceStatus) bool {
+	return s.Reason == string(planner.NodeQuarantined) || s.Reason == string(planner.NodeOnHold)
+}
+
 // SkipReason returns why a bulk request must end before it runs anything on its node, or the zero Wait.
 func SkipReason(m *fettlev1alpha1.Maintenance, node *corev1.Node, history []*fettlev1alpha1.Maintenance, now time.Time) planner.Wait {
 	if !m.Spec.Bulk || Acted(m) {
 		return planner.Wait{}
 	}
 	changesHost := func(s fettlev1alpha1.MaintenanceStep) bool { return s.Hold == nil && s.Quarantine == nil }
-	if slices.ContainsFunc(m.Spec.Steps, changesHost) && IsNodeQuarantined(node, history, now) {
+	holds := func(other *fettlev1alpha1.Maintenance) bool { return other.Name != m.Name && KeepsNodeOnHold(other) }
+	switch {
+	case !slices.ContainsFunc(m.Spec.Steps, changesHost):
+	case IsNodeQuarantined(node, history, now):
 		return planner.Wait{Reason: planner.NodeQuarantined}
+	case slices.ContainsFunc(history, holds):
+		return planner.Wait{Reason: planner.NodeOnHold}
 	}
 	return planner.Wait{}
 }

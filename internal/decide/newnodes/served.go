@@ -15,7 +15,7 @@ import (
 // ever being initialized, so that counts only while it is young.
 func IsStarting(node *corev1.Node, now time.Time) bool {
 	keptEmpty := nodemeta.NeverServed(node) && len(node.Spec.Taints) > 0
-	return keptEmpty || nodemeta.IsUninitialized(node) && now.Sub(node.CreationTimestamp.Time) < capacity.StartupTime
+	return keptEmpty || nodemeta.IsUninitialized(node) && now.Sub(node.CreationTimestamp.Time) < nodemeta.StartupTime
 }
 
 // Service is the input of FirstServed.
@@ -49,7 +49,7 @@ func (s Service) FirstServed(now time.Time) string {
 func (s Service) hasHistory(now time.Time) bool {
 	n := s.Before
 	recorded := n.Annotations[nodemeta.FirstServedAnnotation] != "" || n.Annotations[capacity.LogAnnotation] != ""
-	isOld := now.Sub(n.CreationTimestamp.Time) >= capacity.StartupTime || s.hasRejoined()
+	isOld := now.Sub(n.CreationTimestamp.Time) >= nodemeta.StartupTime || s.hasRejoined()
 	return n.Served || recorded || isOld
 }
 
@@ -59,5 +59,5 @@ func (s Service) hasRejoined() bool {
 		return false
 	}
 	started := s.Host.Status.Agent.StartedAt
-	return !started.IsZero() && s.Before.CreationTimestamp.Sub(started.Time) > capacity.StartupTime
+	return !started.IsZero() && s.Before.CreationTimestamp.Sub(started.Time) > nodemeta.StartupTime
 }

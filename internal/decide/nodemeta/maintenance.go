@@ -2,6 +2,7 @@ package nodemeta
 
 import (
 	"slices"
+	"time"
 
 	corev1 "k8s.io/api/core/v1"
 
@@ -116,8 +117,18 @@ func IsGoingDown(node *corev1.Node) bool {
 // IsDrained reports whether the condition Drained is True.
 func IsDrained(node *corev1.Node) bool { return statusOf(node, Drained) == corev1.ConditionTrue }
 
+// PlannedSince returns when Fettle has set MaintenancePlanned.
+func PlannedSince(node *corev1.Node) (_ time.Time, planned bool) {
+	for _, c := range node.Status.Conditions {
+		if string(c.Type) == MaintenancePlanned && c.Reason == fettlev1alpha1.ReasonRequestedByFettle {
+			return c.LastTransitionTime.Time, true
+		}
+	}
+	return time.Time{}, false
+}
+
 // IsPlanned reports whether Fettle has set MaintenancePlanned.
 func IsPlanned(node *corev1.Node) bool {
-	_, ours := lifecycleStatus(node, MaintenancePlanned)
-	return ours
+	_, planned := PlannedSince(node)
+	return planned
 }

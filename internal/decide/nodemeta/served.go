@@ -10,6 +10,9 @@ import (
 // at which the node first took pods. A node without it counts as one that has served.
 const FirstServedAnnotation = "fettle.dev/first-served"
 
+// StartupTime is how long a node counts as new. If it takes longer to accept its first pods, that is an outage.
+const StartupTime = 15 * time.Minute
+
 // NeverServedValue includes the UID, so that the value means nothing on a Node from a backup.
 func NeverServedValue(node *corev1.Node) string { return "never:" + string(node.UID) }
 

@@ -42,13 +42,15 @@ func (p *compartmentState) count(i int, m *Member, ignored, free bool) {
 		if inBatch {
 			p.failed++
 		}
-		if !ignored && !m.Released {
+		if !ignored && !m.Released && !m.NeedsNoSlot {
 			p.unresolved = append(p.unresolved, i)
 		}
 	case Working:
-		if free && m.OnHold {
+		switch {
+		case m.NeedsNoSlot:
+		case free && m.OnHold:
 			p.returning = append(p.returning, i)
-		} else if !ignored {
+		case !ignored:
 			p.working++
 		}
 	case Idle:

@@ -81,6 +81,7 @@ func (q *memberQueue) slotWait(m *Member, nodes int, continuesBatch bool) Wait {
 		nodes = 1
 	}
 	switch {
+	case m.NeedsNoSlot:
 	case !continuesBatch && free.batch < nodes:
 		return free.closed
 	case free.slots < nodes:
@@ -98,10 +99,12 @@ func (q *memberQueue) admit(member int) Admitted {
 	}
 	q.rackOf(member).start()
 	free := &q.left[m.Compartment]
-	free.inUse = true
-	free.slots--
-	if !p.continuesBatch(m) {
-		free.batch--
+	if !m.NeedsNoSlot {
+		free.inUse = true
+		free.slots--
+		if !p.continuesBatch(m) {
+			free.batch--
+		}
 	}
 	return Admitted{Member: member, Batch: p.batches.Number + 1}
 }

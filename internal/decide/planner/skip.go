@@ -3,6 +3,9 @@ package planner
 // NodeQuarantined means that the work skips the node, because a technician may be working on it.
 const NodeQuarantined Reason = "NodeQuarantined"
 
+// NodeOnHold means that a request for several nodes skips the node, for the same reason.
+const NodeOnHold Reason = "NodeOnHold"
+
 // Skipped reports whether the node's work waits for the end of its quarantine. The rollout can complete without it.
 func (s NodeSummary) Skipped() bool { return s.State == Idle && s.Unable.Reason == NodeQuarantined }
 

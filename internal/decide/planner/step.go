@@ -132,7 +132,7 @@ type NodeSummary struct {
 	// Baseline is the node's health before work that has failed or was withdrawn, or nil. The Node must record it before
 	// the admission is closed, and the next admission must use it.
 	Baseline []fettlev1alpha1.ConditionBefore
-	// Backup becomes the Baseline if the HostWork is lost. The Node records it with the cordon, which costs no write.
+	// Backup becomes the Baseline if the HostWork is lost. A node that only waits for its drain has none, or it would pass a halt.
 	Backup []fettlev1alpha1.ConditionBefore
 	// BaselineVersions identifies the package versions that ran after Baseline or Backup.
 	BaselineVersions string

@@ -40,7 +40,7 @@ var policyConditions = [][5]string{
 	{fettlev1alpha1.RepairPolicySpecWarning, "True", TemplateUnusable, "the template of an `external` step cannot be read, so the step would fail", "install the remediator and its template; the controller checks again every minute"},
 	{fettlev1alpha1.RepairPolicySpecWarning, "True", KeyNotAllowed, "a `provider` step would fail: the controller may not set its label or annotation", "add the key to the chart value `controller.providerKeys`"},
 	{fettlev1alpha1.RepairPolicySpecWarning, "True", CannotReplace, "a `replace` step would fail: the controller may not delete Nodes, or Karpenter does not manage a selected node", "set the chart value `controller.deleteNodes`, or narrow `nodeSelector`"},
-	{fettlev1alpha1.RepairPolicySpecWarning, "True", NoProtectedPods, "a rule has `whenIdle`, but no selector protects pods, so every node counts as idle", "set `podNonInterruptLabels` in the policy or in the FleetPolicy"},
+	{fettlev1alpha1.RepairPolicySpecWarning, "True", NoProtectedPods, "a rule has `whenIdle`, but `podNonInterruptLabels` is empty, so every node counts as idle", "select the jobs, or remove that field"},
 }
 
 var events = [][4]string{

@@ -1,7 +1,6 @@
 package repair
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -49,15 +48,9 @@ func (e *evaluation) setSpecWarning(findings map[string][]string) {
 
 // idleWarnings names the rules whose whenIdle has no effect.
 func (e *evaluation) idleWarnings() (warnings []string) {
-	selector := cmp.Or(eviction.OwnJobs(e.policy.Spec.PodNonInterruptLabels), e.Protected)
-	if selector.Protects() {
-		return nil
-	}
 	for i := range e.policy.Spec.Rules {
-		rule := e.rule(i)
-		waitsForPossibleJobs := rule.FinishJobs && e.policy.Spec.PodNonInterruptLabels == nil
-		if rule.WhenIdle && !waitsForPossibleJobs {
-			warnings = append(warnings, "rule "+rule.Name+": whenIdle has no effect, because no pod is protected; set podNonInterruptLabels here or in the FleetPolicy")
+		if rule := e.rule(i); rule.WhenIdle && eviction.OwnJobs(e.policy.Spec.PodNonInterruptLabels).ProtectsNothing() {
+			warnings = append(warnings, "rule "+rule.Name+": whenIdle has no effect, because podNonInterruptLabels is empty; select the jobs, or remove that field")
 		}
 	}
 	return warnings

@@ -44,7 +44,9 @@ func Withdraws(node *corev1.Node, pods []corev1.Pod, substitutes []*corev1.Pod) 
 	if !nodemeta.IsGoingDown(node) || !slices.ContainsFunc(substitutes, IsReady) {
 		return false
 	}
-	others := slices.DeleteFunc(slices.Clone(pods), func(pod corev1.Pod) bool { return pod.DeletionTimestamp != nil || IsEndpoint(&pod) })
+	others := slices.DeleteFunc(slices.Clone(pods), func(pod corev1.Pod) bool {
+		return pod.DeletionTimestamp != nil || IsEndpoint(&pod) || eviction.BypassesCordon(&pod) // that may be a replacement, which stays
+	})
 	left := eviction.DefaultConfig().Plan(others)
 	return nodemeta.IsDrained(node) || len(left.Evict) == 0 && len(left.Remaining) == 0
 }

@@ -23,6 +23,8 @@ type RolloutInfo struct {
 	// Unready describes the health gate objects that a batch left unready. The rollout is not complete until they are
 	// ready.
 	Unready []string
+	// ConfigPending is true while the configMap of a package is not the active one, which the nodes have.
+	ConfigPending bool
 	// Uninstallable becomes status.uninstallablePackages.
 	Uninstallable map[string]string
 }
@@ -74,7 +76,7 @@ func overallStatus(nw *nodewrightv1alpha1.NodeWright, t *NodeCounter, w RolloutI
 	if w.has(NotPossible) || w.has(Halted) {
 		return nodewrightv1alpha1.StatusBlocked
 	}
-	if len(w.Unready) > 0 {
+	if len(w.Unready) > 0 || w.ConfigPending {
 		return nodewrightv1alpha1.StatusWaiting
 	}
 	return nodewrightv1alpha1.StatusComplete

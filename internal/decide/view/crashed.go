@@ -23,7 +23,7 @@ func CrashEviction(hit gpupods.Hit, node *corev1.Node, permits repair.CrashPermi
 	}
 	config := evictionConfig(policy.Spec.DrainConfig)
 	config.DisableEviction = false
-	config.Maintenance = &eviction.Maintenance{Now: now, Started: hit.Fault.Start.Time} // a replacement that ignores the cordon stays
+	config.State = eviction.State{Now: now, Started: hit.Fault.Start.Time} // a replacement that ignores the cordon stays
 	return config, true
 }
 

@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	corev1 "k8s.io/api/core/v1"
-	policyv1 "k8s.io/api/policy/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/utils/ptr"
@@ -27,13 +26,25 @@ type DrainRules struct {
 	limit   jobLimit
 }
 
-// NewDrainRules returns the rules for the drainConfig and the protected pods of a spec. Both may be nil.
-func NewDrainRules(d *nodewrightv1alpha1.DrainConfig, protected *eviction.JobSelector) DrainRules {
-	selectors, errs := protected.Parse()
-	if len(errs) > 0 { // admitted nodes wait until the selector is fixed
-		return DrainRules{Eviction: evictionConfig(d), ProtectedPods: []labels.Selector{labels.Everything()}, invalid: errs[0]}
+// NewDrainRules returns the rules for a drainConfig and the selectors that apply, which add up. Each may be nil.
+func NewDrainRules(d *nodewrightv1alpha1.DrainConfig, protected ...*eviction.JobSelector) DrainRules {
+	rules := DrainRules{Eviction: evictionConfig(d)}
+	for _, jobs := range protected {
+		selectors, errs := jobs.Parse()
+		if len(errs) > 0 { // admitted nodes wait until the selector is fixed
+			return DrainRules{Eviction: rules.Eviction, ProtectedPods: []labels.Selector{labels.Everything()}, invalid: errs[0]}
+		}
+		rules.ProtectedPods = append(rules.ProtectedPods, selectors...)
 	}
-	return DrainRules{Eviction: evictionConfig(d), ProtectedPods: selectors}
+	return rules
+}
+
+// withUnnamed returns rules that also protect the jobs that no selector names, if that is wanted.
+func (r DrainRules) withUnnamed(wanted bool) DrainRules {
+	if wanted {
+		r.ProtectedPods = append(r.ProtectedPods, eviction.UnnamedJobs)
+	}
+	return r
 }
 
 // MaintenanceDrainRules returns the rules for the drain of a Maintenance.
@@ -43,35 +54,39 @@ func (s *Snapshot) MaintenanceDrainRules(m *fettlev1alpha1.Maintenance, in *main
 	if keepsJobs && EvictsAllJobs(m) {
 		rules.limit = keptForNow
 	}
-	rules.Eviction.Maintenance = maintenance.Eviction(m, in.Health, in.Now)
+	rules.Eviction.State = maintenance.Eviction(m, in.Health, in.Now)
 	return rules.On(in.Health.Node, namespace)
 }
 
 // RulesFor returns the part of MaintenanceDrainRules that does not depend on the node. keepsJobs is true if the permit demands that.
 func (s *Snapshot) RulesFor(m *fettlev1alpha1.Maintenance, keepsJobs bool) DrainRules {
-	if keepsJobs || WaitsForPossibleJobs(m) {
+	if keepsJobs {
 		return s.keepingJobs(m.Spec.DrainConfig, m.Spec.PodNonInterruptLabels)
 	}
-	return NewDrainRules(m.Spec.DrainConfig, ProtectedFor(m, s.Protected))
+	return s.namedRules(m).withUnnamed(WaitsForUnnamedJobs(m))
 }
 
-// WaitsForPossibleJobs reports whether a Maintenance lets all pods finish that may be jobs. The selectors of the FleetPolicy only add
-// to those, because they cannot name every kind of job.
-func WaitsForPossibleJobs(m *fettlev1alpha1.Maintenance) bool {
-	return maintenance.FinishesJobs(m) && m.Spec.PodNonInterruptLabels == nil
-}
-
-// keepingJobs returns the rules of a drain that evicts no job: no pod that the work's own selector or the FleetPolicy protects, and
-// without the first none that may be one.
-func (s *Snapshot) keepingJobs(d *nodewrightv1alpha1.DrainConfig, own *metav1.LabelSelector) DrainRules {
-	rules := NewDrainRules(d, eviction.OwnJobs(own))
-	fleet := NewDrainRules(d, s.Protected)
-	rules.ProtectedPods = append(rules.ProtectedPods, fleet.ProtectedPods...)
-	rules.invalid = cmp.Or(rules.invalid, fleet.invalid)
-	if !eviction.OwnJobs(own).Protects() {
-		rules.ProtectedPods = append(rules.ProtectedPods, eviction.PossibleJobs)
+// namedRules has the selectors that apply to a Maintenance. Those of the FleetPolicy do unless it evicts jobs, or its own is empty.
+func (s *Snapshot) namedRules(m *fettlev1alpha1.Maintenance) DrainRules {
+	own := eviction.OwnJobs(m.Spec.PodNonInterruptLabels)
+	if maintenance.RankOf(m) == planner.RankNow || own.ProtectsNothing() {
+		return NewDrainRules(m.Spec.DrainConfig, own)
 	}
-	return rules
+	return NewDrainRules(m.Spec.DrainConfig, own, s.Protected)
+}
+
+// WaitsForUnnamedJobs reports whether a Maintenance lets jobs finish that no selector names. A repair does not if its policy has a
+// selector.
+func WaitsForUnnamedJobs(m *fettlev1alpha1.Maintenance) bool {
+	own := eviction.OwnJobs(m.Spec.PodNonInterruptLabels)
+	return maintenance.RankOf(m) != planner.RankNow && (own == nil || m.Spec.Repair == nil && own.Protects())
+}
+
+// keepingJobs returns the rules of a repair that evicts no job: no pod that its policy's selector or the FleetPolicy names, and
+// without the first no unnamed job.
+func (s *Snapshot) keepingJobs(d *nodewrightv1alpha1.DrainConfig, selector *metav1.LabelSelector) DrainRules {
+	own := eviction.OwnJobs(selector)
+	return NewDrainRules(d, own, s.Protected).withUnnamed(!own.Protects())
 }
 
 // On returns the rules for one node. namespace holds Fettle's own pods.
@@ -87,11 +102,11 @@ func (r DrainRules) Protects() bool {
 }
 
 // Protected returns the pods that must finish before the drain.
-func (r DrainRules) Protected(pods []corev1.Pod) []eviction.Remaining {
+func (r DrainRules) Protected(pods []corev1.Pod, budgets eviction.Budgets) []eviction.Remaining {
 	pods = slices.DeleteFunc(slices.Clone(pods), func(pod corev1.Pod) bool { return r.Eviction.CannotProtect(&pod) })
 	var protected []eviction.Remaining
 	for i := range pods {
-		for _, job := range eviction.Protected(pods[i:i+1], r.ProtectedPods...) {
+		for _, job := range eviction.Protected(pods[i:i+1], budgets, r.ProtectedPods...) {
 			limit := r.limit
 			switch {
 			case pods[i].DeletionTimestamp != nil:
@@ -116,11 +131,11 @@ func (r DrainRules) problem() string {
 }
 
 // Preview is like eviction.Config.Preview, but also reports a protected pod as an obstacle.
-func (r DrainRules) Preview(pod *corev1.Pod, budgets []policyv1.PodDisruptionBudget) (leaves bool, obstacle eviction.Remaining) {
-	if protected := r.Protected([]corev1.Pod{*pod}); len(protected) > 0 {
+func (r DrainRules) Preview(pod *corev1.Pod, budgets eviction.Budgets) (leaves bool, obstacle eviction.Remaining) {
+	if protected := r.Protected([]corev1.Pod{*pod}, budgets); len(protected) > 0 {
 		return false, protected[0]
 	}
-	return r.Eviction.Preview(pod, budgets)
+	return r.Eviction.Preview(pod, budgets(pod.Namespace))
 }
 
 func evictionConfig(d *nodewrightv1alpha1.DrainConfig) eviction.Config {

@@ -11,7 +11,6 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
-	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/decide/nodemeta"
 	"github.com/fettle-dev/fettle/internal/decide/planner"
 	"github.com/fettle-dev/fettle/internal/decide/status"
@@ -21,19 +20,28 @@ import (
 // seen to go first.
 const idleExposure = time.Minute
 
+const (
+	// maxExposed limits Failures.Exposed.
+	maxExposed = 100
+	// exposedInterval is the least time between two changes of Failures.Exposed, because each costs a write.
+	exposedInterval = 2 * time.Second
+)
+
 // Exposure follows the nodes that the packages of one NodeWright have changed and that have not passed the health gate, to
-// notice their deletion or a failure after their batch. It is only in memory.
+// notice their deletion or a failure after their batch.
 type Exposure struct {
 	// Packages is the NodeWright.PackagesHash that it is about.
 	Packages string
 	// Install follows the harm of the packages, and Uninstall that of the NodeWright's deletion, which is never recorded.
 	Install, Uninstall HarmWatch
 	nodes              map[string]*exposedNode
+	// changed is when ToRecord has last returned other nodes.
+	changed time.Time
 }
 
 type exposedNode struct {
 	LostNode
-	// uid is empty for a node that is known only from the status.
+	// uid is empty for a node that is known only from the record.
 	uid     types.UID
 	seen    time.Time
 	removal nodemeta.Removal
@@ -41,35 +49,39 @@ type exposedNode struct {
 	sound, failed bool
 }
 
-// is reports whether a record is about this node. A cloud can give the replacement of a node the same name. The status has no times of admission.
+// is reports whether a record is about this node. A cloud can give the replacement of a node the same name.
 func (n *exposedNode) is(recorded LostNode) bool {
 	sameAdmission := n.uid == "" || n.Picked.Equal(recorded.Picked)
 	return n.Name == recorded.Name && n.Batch == recorded.Batch && sameAdmission
 }
 
-// NewExposure starts with the nodes that the NodeWright's status lists as started, because they may have been deleted while no
-// controller ran. Their compartment is not known, so they count in the first that has unfinished work.
-func NewExposure(w *NodeWright, now time.Time) *Exposure {
+// NewExposure starts with the exposed nodes of the record. If that is from an earlier NodeWright with this name, they count in the
+// present batch.
+func NewExposure(w *NodeWright, f Failures, now time.Time) *Exposure {
 	e := &Exposure{Packages: w.PackagesHash, nodes: map[string]*exposedNode{}}
-	s := &w.Object.Status
-	if s.ObservedGeneration != w.Object.Generation {
-		return e
-	}
-	names := slices.Sorted(maps.Keys(s.CompartmentStatuses))
-	at := slices.IndexFunc(names, func(name string) bool { return s.CompartmentStatuses[name].InProgress > 0 })
-	if at < 0 {
-		return e
-	}
-	batch := status.BatchesOf(w.Object, names[at]).Number + 1
-	for node, packages := range s.NodeState {
-		started := slices.ContainsFunc(slices.Collect(maps.Values(packages)), func(p nodewrightv1alpha1.PackageStatus) bool {
-			return p.Version == w.Object.Spec.Packages[p.Name].Version
-		})
-		if started && s.NodeStatus[node] == nodewrightv1alpha1.StatusInProgress {
-			e.nodes[node] = &exposedNode{LostNode: LostNode{Place: Place{Name: node, Compartment: names[at], Batch: batch, Picked: now.Truncate(time.Second)}}}
+	for _, place := range f.Exposed {
+		if _, keepsBatches := f.Batches[place.Compartment]; f.UID != w.Object.UID && !keepsBatches {
+			place.Batch = status.BatchesOf(w.Object, place.Compartment).Number + 1
+			place.Picked = now.Truncate(time.Second)
 		}
+		e.nodes[place.Name] = &exposedNode{LostNode: LostNode{Place: place}}
 	}
 	return e
+}
+
+// ToRecord returns the next value of Failures.Exposed.
+func (e *Exposure) ToRecord(c *Cluster, recorded []Place) (exposed []Place) {
+	for _, name := range slices.Sorted(maps.Keys(e.nodes)) {
+		if n := e.nodes[name]; n.Deleted.IsZero() && n.removal != nodemeta.UnrelatedRemoval && len(exposed) < maxExposed {
+			exposed = append(exposed, n.Place)
+		}
+	}
+	isSame := func(a, b Place) bool { return a.Name == b.Name && a.Batch == b.Batch && a.Picked.Equal(b.Picked) }
+	if slices.EqualFunc(exposed, recorded, isSame) || c.before(e.changed.Add(exposedInterval)) {
+		return recorded
+	}
+	e.changed = c.Now
+	return exposed
 }
 
 // Lost returns the exposed nodes that have been deleted, and then updates the others from the members of the rollout. It returns a

@@ -34,6 +34,8 @@ type Failures struct {
 	Lost    []LostNode                 `json:"lost,omitempty"`
 	Gate    ClosedGate                 `json:"gate,omitzero"`
 	Harm    Harm                       `json:"harm,omitzero"`
+	// Exposed has some nodes of the Exposure, because they may be deleted while no controller runs.
+	Exposed []Place `json:"exposed,omitempty"`
 }
 
 // Place is a node and the batch in which its failure counts.
@@ -58,20 +60,28 @@ type LostNode struct {
 func FailuresName(nodeWright string) string { return ConfigName(nodeWright, "rollout", "failures") }
 
 // FailuresIn returns the record in a ConfigMap, which may be nil. It is empty if it is malformed. Of a record about other packages,
-// only the damaged nodes remain.
-func FailuresIn(stored *corev1.ConfigMap, w *NodeWright) (f Failures) {
+// only the damaged nodes and the halts remain.
+func FailuresIn(stored *corev1.ConfigMap, w *NodeWright) Failures {
+	f := decodeFailures(stored)
+	if f.Packages != w.PackagesHash {
+		return Failures{Harm: f.Harm.AfterEdit(nil, w, nil)}
+	}
+	return f
+}
+
+// HaltedIn returns the Harm.Halted in a ConfigMap, which may be nil.
+func HaltedIn(stored *corev1.ConfigMap) []string { return decodeFailures(stored).Harm.Halted }
+
+func decodeFailures(stored *corev1.ConfigMap) (f Failures) {
 	if stored == nil || json.Unmarshal([]byte(stored.Data[failuresKey]), &f) != nil {
 		return Failures{}
-	}
-	if f.Packages != w.PackagesHash {
-		return Failures{Harm: f.Harm.ForNextVersion(nil, nil)}
 	}
 	return f
 }
 
 // Data returns the content of the ConfigMap, or nil if there is nothing to remember.
 func (f Failures) Data() map[string]string {
-	if len(f.Batches) == 0 && len(f.Lost) == 0 && len(f.Gate.Objects) == 0 && f.Harm.IsZero() {
+	if len(f.Batches) == 0 && len(f.Lost) == 0 && len(f.Exposed) == 0 && len(f.Gate.Objects) == 0 && f.Harm.IsZero() {
 		return nil
 	}
 	return map[string]string{failuresKey: string(MustMarshal(f))}
@@ -108,10 +118,17 @@ func (f Failures) restore(w *NodeWright, c *planner.Compartment) {
 	}
 }
 
-// NextFailures returns the record after a pass. batches is the recorded state.
-func (c *Cluster) NextFailures(f Failures, w *NodeWright, batches map[string]planner.Batches) Failures {
-	next := Failures{Packages: w.PackagesHash, UID: w.Object.UID, Batches: map[string]planner.Batches{}, Gate: f.Gate, Harm: f.Harm}
+// NextFailures returns the record after a pass. batches is the recorded state, and halt is planner.Rollout.Halt.
+func (c *Cluster) NextFailures(f Failures, w *NodeWright, batches map[string]planner.Batches, halt string) Failures {
+	next := Failures{Packages: w.PackagesHash, UID: w.Object.UID, Batches: map[string]planner.Batches{}, Gate: f.Gate, Harm: f.Harm, Exposed: f.Exposed}
+	next.Harm.Halting = ""
+	if halt != "" {
+		next.Harm.Halting = w.Content
+	}
 	for name, b := range batches {
+		if b.Stopped && b.Packages == w.PackagesHash && w.Object.Spec.DeploymentPolicy != "" {
+			next.Harm.Halting = w.Content
+		}
 		if b.Failed || b.Stopped {
 			next.Batches[name] = b
 		}

@@ -14,7 +14,6 @@ import (
 	"github.com/fettle-dev/fettle/internal/decide/nodemeta"
 	"github.com/fettle-dev/fettle/internal/decide/planner"
 	"github.com/fettle-dev/fettle/internal/decide/racks"
-	"github.com/fettle-dev/fettle/internal/reasons"
 )
 
 // deletedReason is the harm of a LostNode.
@@ -60,6 +59,9 @@ type Harm struct {
 	Left []time.Time `json:"left,omitempty"`
 	// Resumed is the time of the last resume. Nodes that were admitted earlier do not count.
 	Resumed time.Time `json:"resumed,omitzero"`
+	// Halting is the NodeWright.Content that is halted now, or empty. Halted has those that an edit has replaced during their halt.
+	Halting string   `json:"halting,omitempty"`
+	Halted  []string `json:"halted,omitempty"`
 }
 
 // HarmedNode is a node that has failed, was deleted during its work, or got a fault soon after it.
@@ -68,28 +70,13 @@ type HarmedNode struct {
 	harm.Record
 	// Sound is true if the record is from earlier packages, and the present ones have started without damage from those.
 	Sound bool `json:"sound,omitempty"`
+	// Unfixed is true if the node has halted an earlier spec, and the present one has not restored it.
+	Unfixed bool `json:"unfixed,omitempty"`
 }
 
 // IsZero reports whether there is nothing to remember.
-func (h Harm) IsZero() bool { return len(h.Nodes) == 0 && h.Resumed.IsZero() }
-
-// ForNextVersion returns the record with which other package versions start. The damage that is there must not halt a fix or a
-// rollback. rows may be nil.
-func (h Harm) ForNextVersion(c *Cluster, rows []Row) (next Harm) {
-	for _, n := range h.Nodes {
-		if !n.Late && !n.Final {
-			n.Excused = true
-			n.Sound = false
-			next.Nodes = append(next.Nodes, n)
-		}
-	}
-	for _, row := range rows {
-		s := row.Summary
-		if s.Touched && (s.Worse || s.Silent || s.State == planner.Failed) {
-			next.add(placeOf(c.Nodes[row.Node].Name, s), harm.Record{Onset: harm.Onset{Since: c.Now.Truncate(time.Second)}, Excused: true})
-		}
-	}
-	return next
+func (h Harm) IsZero() bool {
+	return len(h.Nodes) == 0 && h.Resumed.IsZero() && h.Halting == "" && len(h.Halted) == 0
 }
 
 // WithLost returns the record with the nodes that were deleted during their work.
@@ -131,10 +118,16 @@ func (hw *HarmWatch) Set(h Harm) { hw.unrecorded = &h }
 // Update adds the newly harmed nodes to a record, drops those that have recovered, and returns the halt.
 func (hw *HarmWatch) Update(c *Cluster, f *harm.Fleet, w *NodeWright, rows []Row, lost []LostNode, recorded Harm) (Harm, harm.Halt) {
 	h := hw.Current(recorded)
+	if h.wasEditedDuringHalt(w) {
+		h = h.AfterEdit(c, w, rows)
+	}
 	h.Nodes = slices.Clone(h.Nodes)
 	h.Left = slices.Clone(h.Left)
 	halt := hw.update(&h, c, f, w, rows, lost)
-	if !slices.Equal(h.Nodes, recorded.Nodes) || len(h.Left) != len(recorded.Left) || hw.unrecorded != nil {
+	if len(halt) > 0 {
+		h.Halting = w.Content
+	}
+	if !slices.Equal(h.Nodes, recorded.Nodes) || h.Halting != recorded.Halting || len(h.Left) != len(recorded.Left) || hw.unrecorded != nil {
 		hw.Set(h)
 	}
 	return h, halt
@@ -153,7 +146,8 @@ func (hw *HarmWatch) update(h *Harm, c *Cluster, f *harm.Fleet, w *NodeWright, r
 	}
 	h.updateKnown(f, members)
 	hw.noteDepartures(h, members)
-	halt := harm.Find(h.sequence(w, members), harm.Window)
+	halt := h.inheritedHalt()
+	halt = append(halt, harm.Find(h.sequence(w, members), harm.Window)...)
 	h.forget(halt, c.Now)
 	return halt
 }
@@ -194,7 +188,7 @@ func (h *Harm) updateKnown(f *harm.Fleet, members map[string]Row) {
 	}
 	excused := func(fault harm.Fault) (count int) {
 		for _, n := range h.Nodes {
-			if n.Excused && n.Fault == fault {
+			if n.Excused && !n.Unfixed && n.Fault == fault {
 				count++
 			}
 		}
@@ -203,9 +197,15 @@ func (h *Harm) updateKnown(f *harm.Fleet, members map[string]Row) {
 	var kept []HarmedNode
 	for i := range h.Nodes {
 		n := &h.Nodes[i]
+		row, member := members[n.Name]
+		if n.Unfixed && n.Late { // an edit has not fixed a fault that ends by itself, or that a repair ends
+			if isFixed := member && !row.Unknown && row.Summary.State == planner.Complete && f.HasEnded(f.Nodes()[n.Name], n.Record); !isFixed {
+				kept = append(kept, *n)
+			}
+			continue
+		}
 		var keep bool
 		n.Record, keep = f.Update(n.Name, n.Record, harm.Cause{Touched: touched, Excused: excused})
-		row, member := members[n.Name]
 		hasState := !n.Late && member && !row.Unknown
 		if hasState && n.Excused && worksWithoutOldDamage(row.Summary) {
 			n.Sound = n.Sound || row.Summary.Touched
@@ -274,18 +274,6 @@ func (h *Harm) forget(halt harm.Halt, now time.Time) {
 	h.Nodes = h.Nodes[max(len(h.Nodes)-maxLost, 0):]
 	if len(h.Nodes) > 0 {
 		h.Left = slices.DeleteFunc(h.Left, h.Nodes[0].Picked.After)
-	}
-}
-
-// ApplyHalt stops a rollout that has harmed too many nodes. The harmed ones can still be retried.
-func (c *Cluster) ApplyHalt(r *planner.Rollout, h Harm, halt harm.Halt) {
-	if len(halt) == 0 {
-		return
-	}
-	r.Halt = "NodeWright " + r.Name + " has " + halt.String() + reasons.Plugin.Run("after you fix the cause", "retry "+r.Name).Clause()
-	for i := range r.Members {
-		m := &r.Members[i]
-		m.Touched = m.Touched || slices.ContainsFunc(h.Nodes, func(n HarmedNode) bool { return n.Name == c.Nodes[m.Node].Name && !n.Final && !n.Recovered })
 	}
 }
 

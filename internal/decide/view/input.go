@@ -59,7 +59,7 @@ func (s *Snapshot) Input(name string, n NodeState, now time.Time) planner.Input 
 	own := OwnPlan(in.Planned, w)
 	wanted := NodePlan(w.Base, own, n.Pins, n.Requests)
 	switch {
-	case w.Invalid && HasOpenAdmission(own): // the node finishes the last valid plan
+	case w.KeepsPlans() && HasOpenAdmission(own):
 		in.Wanted = own
 	case !w.Deleting || hasUninstallable(wanted, in.Progress) || hasAdoptedUninstallable(n.Node, wanted, in.Progress):
 		in.Wanted = &wanted

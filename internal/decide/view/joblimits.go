@@ -29,9 +29,10 @@ func evictedFrom(at time.Time) jobLimit {
 	return jobLimit{eviction.WillBeEvicted, "the node is broken, so it is evicted at " + at.UTC().Format(time.RFC3339) + ", unless other nodes share the fault"}
 }
 
-// RulesOf returns the rules for the drains of a NodeWright. fleetDefault selects the jobs of the FleetPolicy.
-func RulesOf(nw *nodewrightv1alpha1.NodeWright, fleetDefault *eviction.JobSelector) DrainRules {
-	rules := NewDrainRules(nw.Spec.DrainConfig, ProtectedBy(nw, fleetDefault))
+// RulesOf returns the rules for the drains of a NodeWright. fleet selects the jobs of the FleetPolicy. The API of NodeWrights protects
+// no pod by default, so unnamed jobs count only once the FleetPolicy has protectedPods.
+func RulesOf(nw *nodewrightv1alpha1.NodeWright, fleet *eviction.JobSelector) DrainRules {
+	rules := NewDrainRules(nw.Spec.DrainConfig, eviction.OwnJobs(&nw.Spec.PodNonInterruptLabels), fleet).withUnnamed(fleet.NamesJobs())
 	if b := barrier(nw.Spec.PodNonInterruptConfig); b.Timeout > 0 && b.OnTimeout == nodewrightv1alpha1.OnTimeoutDrain {
 		rules.limit = jobLimit{eviction.MayBeEvicted, fmt.Sprintf("evicted unless it finishes within podNonInterruptConfig.timeout of %s", b.Timeout)}
 	}

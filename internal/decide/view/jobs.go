@@ -10,7 +10,6 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
-	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/decide/eviction"
 	"github.com/fettle-dev/fettle/internal/decide/maintenance"
 	"github.com/fettle-dev/fettle/internal/decide/nodemeta"
@@ -30,7 +29,7 @@ type Jobs struct {
 	GraceEnds map[string]time.Time
 	// problem describes an invalid selector.
 	problem string
-	// named has the results of the user's selectors if ByNode also has the pods that may be jobs, and is otherwise nil.
+	// named has the results of the user's selectors if ByNode also has unnamed jobs, and is otherwise nil.
 	named []Jobs
 	// Unknown is true if the pods have not been listed. Overdue is true if that has lasted too long to delay work for its order.
 	Unknown, Overdue bool
@@ -58,22 +57,6 @@ func (j Jobs) Wait(node string) planner.Wait {
 	return planner.Wait{Reason: planner.NonInterruptPodsRunning, Detail: detail}
 }
 
-// ProtectedFor returns the selector of a Maintenance's protected pods, or nil. fleetDefault is that of the FleetPolicy.
-func ProtectedFor(m *fettlev1alpha1.Maintenance, fleetDefault *eviction.JobSelector) *eviction.JobSelector {
-	if maintenance.IsUrgent(m) && !m.Spec.WhenIdle && !maintenance.FinishesJobs(m) {
-		return eviction.OwnJobs(m.Spec.PodNonInterruptLabels)
-	}
-	return cmp.Or(eviction.OwnJobs(m.Spec.PodNonInterruptLabels), fleetDefault)
-}
-
-// ProtectedBy is like ProtectedFor, for a NodeWright. Its API cannot distinguish an empty selector from none.
-func ProtectedBy(nw *nodewrightv1alpha1.NodeWright, fleetDefault *eviction.JobSelector) *eviction.JobSelector {
-	if own := eviction.OwnJobs(&nw.Spec.PodNonInterruptLabels); own.Protects() {
-		return own
-	}
-	return fleetDefault
-}
-
 // JobsOf returns the pods that a drain would wait for.
 func (c *Cluster) JobsOf(rules DrainRules) Jobs {
 	if problem := rules.problem(); problem != "" {
@@ -87,7 +70,7 @@ func (c *Cluster) JobsOf(rules DrainRules) Jobs {
 		each = append(each, c.Jobs(selector))
 	}
 	jobs := MergeJobs(each)
-	if last := len(each) - 1; eviction.IsGuess(rules.ProtectedPods[last]) {
+	if last := len(each) - 1; eviction.SelectsUnnamed(rules.ProtectedPods[last]) {
 		jobs.named = each[:last]
 	}
 	return jobs

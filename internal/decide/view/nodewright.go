@@ -42,6 +42,10 @@ type NodeWright struct {
 	Warnings []status.Note
 	// PackagesHash identifies the desired packages and versions. See planner.Batches.
 	PackagesHash string
+	// Content identifies the versions and the active configuration.
+	Content string
+	// HaltedBefore is true if Content was halted when an edit replaced it. Like an invalid spec, it reaches no node.
+	HaltedBefore bool
 	// ResetsBatches is true if the batches restart when all nodes are complete or a package version changes.
 	ResetsBatches bool
 	// Invalid is true if the spec must not reach any node. BadSelector is true if its nodeSelectors cannot be parsed.
@@ -83,6 +87,8 @@ type Source struct {
 	Protected *eviction.JobSelector
 	// Batches is the recorded batch state by compartment.
 	Batches map[string]planner.Batches
+	// Halted is the result of HaltedIn.
+	Halted []string
 	// Uninstallable and Forbidden are copied to the NodeWright.
 	Uninstallable map[string]string
 	Forbidden     string
@@ -91,7 +97,7 @@ type Source struct {
 // fingerprint changes whenever the result of Compile does.
 func (s Source) fingerprint() string {
 	nw := s.Object
-	parts := []any{nw.UID, nw.Generation, nw.DeletionTimestamp != nil, nw.Annotations, s.Configs, s.Forbidden, ProtectedBy(nw, s.Protected)}
+	parts := []any{nw.UID, nw.Generation, nw.DeletionTimestamp != nil, nw.Annotations, s.Configs, s.Forbidden, s.Protected, s.Halted}
 	if s.Policy != nil {
 		parts = append(parts, s.Policy.UID, s.Policy.Generation)
 	}
@@ -122,6 +128,11 @@ func Compile(s Source, previous *NodeWright) *NodeWright {
 	w.Base = buildBasePlan(nw, s.Configs.Active, w.Deleting)
 	w.validate(s.Policy)
 	w.Problems = append(w.Problems, s.Configs.Problems...)
+	w.Content = hashContent(w.Base)
+	if w.HaltedBefore = !w.Deleting && slices.Contains(s.Halted, w.Content); w.HaltedBefore {
+		message := "NodeWright " + nw.Name + " has halted before with these versions and this configuration" + resumeHint(nw.Name)
+		w.Problems = append(w.Problems, status.Note{Type: status.Halted, Reason: status.NodesHarmed, Message: message})
+	}
 	if w.Deleting { // install results do not apply to the uninstall, and a halt would block deletion forever
 		w.PackagesHash += "-leaving"
 	}
@@ -203,6 +214,9 @@ func (w *NodeWright) validate(policy *nodewrightv1alpha1.DeploymentPolicy) {
 		w.Problems = append(w.Problems, status.Note{Type: status.NotPossible, Reason: status.TooLarge, Message: message})
 	}
 }
+
+// KeepsPlans reports whether admitted nodes finish the plan that they have, because this spec must not reach them.
+func (w *NodeWright) KeepsPlans() bool { return w.Invalid || w.HaltedBefore }
 
 // HasPackagesOf reports whether another version of the NodeWright has the same packages and versions.
 func (w *NodeWright) HasPackagesOf(other *nodewrightv1alpha1.NodeWright) bool {

@@ -7,6 +7,7 @@ import (
 
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/decide/nodelabels"
+	"github.com/fettle-dev/fettle/internal/decide/nodemeta"
 	"github.com/fettle-dev/fettle/internal/decide/planner"
 )
 
@@ -65,12 +66,28 @@ func (c *Cluster) Rollout(w *NodeWright, rows []Row, batches map[string]planner.
 			settling[at] = append(settling[at], *summary)
 		}
 	}
+	c.limitByDefault(w, &r, rows)
 	c.addJobs(w, &r)
 	regressed = c.regressedObjects(w, &r, rows, failures)
 	for i := range r.Compartments {
 		r.Compartments[i].Gate = planner.GateOf(&r.Compartments[i], settling[i], Describe(regressed))
 	}
 	return r, regressed
+}
+
+// limitByDefault lets a rollout that nothing else limits take only as many nodes at once as the fleet's budget has. Otherwise a bad
+// package would reach all nodes before it could halt.
+func (c *Cluster) limitByDefault(w *NodeWright, r *planner.Rollout, rows []Row) {
+	only := &r.Compartments[0]
+	if w.Disruptive || c.Snapshot.Disruption == nil || w.Object.Spec.DeploymentPolicy != "" || only.Count != nil || only.Percent != nil {
+		return
+	}
+	only.Count = new(int32(budget(c.Snapshot.Disruption, countServed(c.Nodes)).Max))
+	for i := range r.Members {
+		node := c.Nodes[r.Members[i].Node]
+		hasJustJoined := node.CreationTimestamp.After(w.Object.CreationTimestamp.Time) && c.Now.Sub(node.CreationTimestamp.Time) < nodemeta.StartupTime
+		r.Members[i].NeedsNoSlot = nodemeta.NeverServed(node) || c.NodeMeta.Tainted(node) || hasJustJoined && len(rows[i].Summary.Packages) == 0
+	}
 }
 
 // compartmentsOf returns an index into the NodeWright's layout for each row.

@@ -7,7 +7,6 @@ import (
 	"slices"
 	"time"
 
-	policyv1 "k8s.io/api/policy/v1"
 	apimeta "k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
@@ -299,12 +298,13 @@ func (o *Objects) draining(nodeWright string) (nodes []string) {
 // condition names only the first nodes.
 func (o *Objects) blockers(nw *nodewrightv1alpha1.NodeWright, node string) (found []Blocker) {
 	rules := view.RulesOf(nw, o.jobSelector()).Among(o.HistoryOf(node))
+	budgets := eviction.BudgetsIn(o.Budgets)
 	for i := range o.DrainPods {
 		pod := &o.DrainPods[i]
 		if pod.Spec.NodeName != node {
 			continue
 		}
-		_, obstacle := rules.Preview(pod, inNamespace(o.Budgets, pod.Namespace))
+		_, obstacle := rules.Preview(pod, budgets)
 		if obstacle.Reason != "" {
 			found = append(found, Blocker{Namespace: pod.Namespace, Name: pod.Name, Reason: string(obstacle.Reason), Message: obstacle.Message, SlurmJobs: eviction.RunsSlurmJobs(pod)})
 		}
@@ -318,13 +318,4 @@ func (o *Objects) jobSelector() *eviction.JobSelector {
 		return nil
 	}
 	return eviction.FleetJobs(&o.Policy.Spec)
-}
-
-func inNamespace(budgets []policyv1.PodDisruptionBudget, namespace string) (found []policyv1.PodDisruptionBudget) {
-	for i := range budgets {
-		if budgets[i].Namespace == namespace {
-			found = append(found, budgets[i])
-		}
-	}
-	return found
 }

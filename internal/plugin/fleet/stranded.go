@@ -36,7 +36,7 @@ type obstacle struct{ reason, message string }
 
 // shouldMove reports whether a drain would remove a pod if its node were alive.
 func shouldMove(pod *corev1.Pod) bool {
-	drain := eviction.Config{IgnoreDaemonSets: true, Maintenance: &eviction.Maintenance{NodeDead: true}}
+	drain := eviction.Config{IgnoreDaemonSets: true, State: eviction.State{NodeDead: true}}
 	return len(drain.Plan([]corev1.Pod{*pod}).Left) > 0
 }
 

@@ -16,7 +16,9 @@ import (
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
 	readinessv1alpha1 "github.com/fettle-dev/fettle/api/readiness/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/decide/eviction"
 	"github.com/fettle-dev/fettle/internal/decide/nodemeta"
+	"github.com/fettle-dev/fettle/internal/decide/status"
 	"github.com/fettle-dev/fettle/internal/decide/taints"
 	"github.com/fettle-dev/fettle/internal/decide/view"
 )
@@ -169,6 +171,29 @@ func TestOnlyARollbackIsForecastForAQuarantinedNode(t *testing.T) {
 		if strings.Join(got.Skipped, ",") != want || len(got.Blocked) > 0 {
 			t.Errorf("%s: skipped %q and blocked %+v, want to skip %q", version, got.Skipped, got.Blocked, want)
 		}
+	}
+}
+
+func TestDrainShowsUnnamedJobs(t *testing.T) {
+	for policy, want := range map[string]int{"": 0, "protectedPods: [{matchLabels: {a: b}}]": 1} {
+		c := newCluster(1)
+		c.FleetPolicy = *parse[fettlev1alpha1.FleetPolicy]("default", policy)
+		rollouts := []Rollout{forecastOf(t, c, changeTo(rebooting))}
+		drains := NewDrains(rollouts)
+		drains.Add(parse[corev1.Pod]("notebook", "nodeName: n0"), eviction.BudgetsIn(nil))
+		drains.Finish()
+		if pods := rollouts[0].Batches[0].Nodes[0].Pods; len(pods.Waits) != want || pods.Evicted != 1-want {
+			t.Errorf("with the FleetPolicy %q: got %+v", policy, pods)
+		}
+	}
+}
+
+func TestEditDuringAHaltIsForecastWithItsCondition(t *testing.T) {
+	c := newCluster(1)
+	install(c, parse[nodewrightv1alpha1.NodeWright]("nw", rebooting))
+	c.NodeWrights[0].Status.Conditions = []metav1.Condition{{Type: status.Halted, Reason: status.NodesHarmed, Message: "harm"}}
+	if notes := forecastOf(t, c, changeTo(strings.Replace(rebooting, "1.0.0", "1.0.1", 1))).Notes; !strings.Contains(strings.Join(notes, " "), "harmed nodes get the change first") {
+		t.Errorf("got the notes %q", notes)
 	}
 }
 

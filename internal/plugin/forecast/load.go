@@ -52,8 +52,12 @@ func newSimulation(c *Cluster, change Change, now time.Time) *simulation {
 	for _, w := range snapshot.NodeWrights {
 		s.add(before[w.Object.Name], w, affected[w.Object.Name] || change.FleetPolicy != nil)
 		r := s.runs[len(s.runs)-1]
-		if was := before[w.Object.Name]; was != nil && w.HasPackagesOf(was) {
+		switch was := before[w.Object.Name]; {
+		case was == nil:
+		case w.HasPackagesOf(was):
 			r.halt = status.HarmIn(was)
+		case status.HarmIn(was) != "" && !w.IsRolledBack():
+			r.result.Notes = append(r.result.Notes, "the rollout has halted, so the harmed nodes get the change first; the others follow only if it restores them")
 		}
 		r.resets = w.Object.Name == change.ResetBatches
 		if r.resets && r.halt != "" {

@@ -2,7 +2,8 @@ package forecast
 
 import (
 	corev1 "k8s.io/api/core/v1"
-	policyv1 "k8s.io/api/policy/v1"
+
+	"github.com/fettle-dev/fettle/internal/decide/eviction"
 )
 
 // Pods is what a drain would do to the pods that are on a node now.
@@ -55,8 +56,8 @@ func (d *Drains) Nodes() (names []string) {
 	return names
 }
 
-// Add counts a pod. budgets are those of its namespace.
-func (d *Drains) Add(pod *corev1.Pod, budgets []policyv1.PodDisruptionBudget) {
+// Add counts a pod.
+func (d *Drains) Add(pod *corev1.Pod, budgets eviction.Budgets) {
 	for _, n := range d.byNode[pod.Spec.NodeName] {
 		leaves, obstacle := n.rollout.drain.On(n.node.object, "").Preview(pod, budgets)
 		if leaves {

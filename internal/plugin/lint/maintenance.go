@@ -22,8 +22,7 @@ func checkRepairPolicy(policy *fettlev1alpha1.RepairPolicy) (errs field.ErrorLis
 			warnings = append(warnings, rulePath(f.Rule).Child("when").Index(f.Entry).String()+" of "+f.Message)
 		}
 	}
-	jobs := eviction.OwnJobs(policy.Spec.PodNonInterruptLabels)
-	protectsNothing := jobs != nil && !jobs.Protects()
+	protectsNothing := eviction.OwnJobs(policy.Spec.PodNonInterruptLabels).ProtectsNothing()
 	for i := range policy.Spec.Rules {
 		if protectsNothing && policy.Spec.Rules[i].FinishJobs {
 			warnings = append(warnings, rulePath(i).Child("finishJobs").String()+" lets no job finish, because podNonInterruptLabels is empty; select the jobs, or remove that field")

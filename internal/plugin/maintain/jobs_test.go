@@ -25,26 +25,24 @@ func TestAnnounceJobs(t *testing.T) {
 		request    request
 		protected  *metav1.LabelSelector
 		node, want string
-		code       int
 	}{
-		"no selector":                      {request{}, nil, "a", "", 0},
-		"an idle node":                     {request{whenIdle: true}, jobs, "b", "", 0},
-		"a busy node":                      {request{}, jobs, "a", "node a has protected pods: ns/train", 0},
-		"urgent":                           {request{urgent: true}, jobs, "a", "--urgent evicts", 0},
-		"urgent when idle":                 {request{urgent: true, whenIdle: true}, jobs, "a", "without a cordon", 0},
-		"when idle without a selector":     {request{whenIdle: true}, nil, "a", "podNonInterruptLabels", 1},
-		"when idle with an empty selector": {request{whenIdle: true}, &metav1.LabelSelector{}, "a", "podNonInterruptLabels", 1},
+		"a service":                    {request{}, nil, "b", ""},
+		"an idle node":                 {request{whenIdle: true}, jobs, "b", ""},
+		"a busy node":                  {request{}, jobs, "a", "node a has protected pods: ns/train\n"},
+		"urgent":                       {request{urgent: true}, jobs, "a", "--urgent evicts"},
+		"urgent when idle":             {request{urgent: true, whenIdle: true}, jobs, "a", "without a cordon"},
+		"when idle without a selector": {request{whenIdle: true}, nil, "a", "node a has protected pods: ns/train\n"},
 	} {
 		c := fake.NewClientBuilder().WithScheme(scheme).WithObjects(
 			&fettlev1alpha1.FleetPolicy{ObjectMeta: metav1.ObjectMeta{Name: "default"}, Spec: fettlev1alpha1.FleetPolicySpec{PodNonInterruptLabels: test.protected}},
 			&corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: "ns", Name: "train", Labels: jobs.MatchLabels}, Spec: corev1.PodSpec{NodeName: "a"}},
-			&corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: "ns", Name: "web"}, Spec: corev1.PodSpec{NodeName: "b"}},
+			&corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: "ns", Name: "web", Labels: map[string]string{"pod-template-hash": "x"}}, Spec: corev1.PodSpec{NodeName: "b"}},
 		).Build()
 		var out strings.Builder
 		s := session.New(session.DefaultProgram, strings.NewReader(""), &out, &out)
-		code := s.Finish(t.Context(), "", test.request.announceJobs(t.Context(), s, c, []string{test.node}))
-		if code != test.code || !strings.Contains(out.String(), test.want) || (out.Len() == 0) != (test.want == "") {
-			t.Errorf("%s: exit code %d, output:\n%s", name, code, &out)
+		test.request.announceJobs(t.Context(), s, c, []string{test.node})
+		if !strings.Contains(out.String(), test.want) || (out.Len() == 0) != (test.want == "") {
+			t.Errorf("%s: got\n%s", name, &out)
 		}
 	}
 }

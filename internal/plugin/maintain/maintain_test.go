@@ -1,6 +1,7 @@
 package maintain
 
 import (
+	"io"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -122,9 +123,19 @@ func TestOnlyABulkRebootSkipsAQuarantinedNode(t *testing.T) {
 	} {
 		var out strings.Builder
 		s := session.New(session.DefaultProgram, strings.NewReader(""), &out, &out)
-		got := test.request.skipQuarantined(s, []fettlev1alpha1.Maintenance{*parse("m", aReboot, quarantined)}, []string{"a"})
+		got := test.request.skipTaken(s, []fettlev1alpha1.Maintenance{*parse("m", aReboot, quarantined)}, []string{"a"})
 		if strings.Join(got, " ") != test.want || !strings.Contains(out.String(), test.warning) {
 			t.Errorf("%s: got the nodes %q, and the output %q", name, got, &out)
+		}
+	}
+}
+
+func TestOnlyABulkRebootSkipsANodeOnHold(t *testing.T) {
+	hold := *parse("m", "spec: {nodeName: a, steps: [{hold: {}}]}", "status: {phase: OnHold, startTime: 2030-01-01T00:00:00Z}")
+	for bulk, want := range map[bool]string{true: "b", false: "a b"} {
+		s := session.New(session.DefaultProgram, strings.NewReader(""), io.Discard, io.Discard)
+		if got := (&request{requestVerb: reboot, bulk: bulk}).skipTaken(s, []fettlev1alpha1.Maintenance{hold}, []string{"a", "b"}); strings.Join(got, " ") != want {
+			t.Errorf("bulk is %t: got the nodes %q", bulk, got)
 		}
 	}
 }

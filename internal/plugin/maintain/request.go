@@ -45,7 +45,7 @@ var (
 	reboot = requestVerb{
 		step:  fettlev1alpha1.MaintenanceStep{Reboot: &fettlev1alpha1.EmptyStep{}},
 		short: "Drain, reboot and verify nodes",
-		long:  "Drain nodes, reboot them, and uncordon each when it is as healthy as before. A node that is not is quarantined.\nA node on hold is rebooted too, and stays on hold. A quarantined node is skipped, unless you name only that node.",
+		long:  "Drain nodes, reboot them, and uncordon each when it is as healthy as before. A node that is not is quarantined.\nA node that is on hold or quarantined is skipped, unless you name only that node. It then stays on hold or quarantined.",
 		example: `  kubectl fettle reboot gpu-17 --reason=firmware --wait
   kubectl fettle reboot -l pool=training --reason=kernel --when-idle
   kubectl fettle reboot -l pool=training --reason=CVE-2027-1234 --urgent`,
@@ -112,7 +112,7 @@ func (r *request) run(ctx context.Context, s *session.Session) error {
 	if err != nil {
 		return err
 	}
-	nodes = r.skipQuarantined(s, existing, nodes)
+	nodes = r.skipTaken(s, existing, nodes)
 	if len(nodes) == 0 {
 		return newTracker(s, c, r.goal, &r.options).finish(nil)
 	}
@@ -122,9 +122,7 @@ func (r *request) run(ctx context.Context, s *session.Session) error {
 	if done := r.doneNodes(existing, nodes); len(done) > 0 {
 		s.Warnf("a %s for this reason has already succeeded on %s, and is repeated there", r.step.Action(), operate.DescribeNodes(done))
 	}
-	if err := r.announceJobs(ctx, s, c, nodes); err != nil {
-		return err
-	}
+	r.announceJobs(ctx, s, c, nodes)
 	operate.WarnIfFleetPaused(ctx, s, c)
 	what := fmt.Sprintf(r.effect, operate.DescribeNodes(nodes))
 	if err := s.Confirm("This will " + what + "."); err != nil {
@@ -145,11 +143,14 @@ func (r *request) run(ctx context.Context, s *session.Session) error {
 	return t.await(ctx, what, answered)
 }
 
-// skipQuarantined warns of the quarantined nodes, and returns the nodes that get a request.
-func (r *request) skipQuarantined(s *session.Session, existing []fettlev1alpha1.Maintenance, nodes []string) (requested []string) {
+// skipTaken warns of the nodes that a technician may have, and returns the nodes that get a request.
+func (r *request) skipTaken(s *session.Session, existing []fettlev1alpha1.Maintenance, nodes []string) (requested []string) {
 	history := fleet.History(existing)
 	for _, node := range nodes {
 		switch {
+		case r.bulk && r.step.Hold == nil && slices.ContainsFunc(history[node], maintenance.KeepsNodeOnHold):
+			s.Warnf("node %s is skipped because it is on hold; to %s it anyway, name only that node", node, r.step.Action())
+			continue
 		case !slices.ContainsFunc(history[node], (*fettlev1alpha1.Maintenance).Quarantines):
 		case r.bulk && r.step.Hold == nil:
 			s.Warnf("node %s is skipped because it is quarantined; to %s it anyway, name only that node", node, r.step.Action())

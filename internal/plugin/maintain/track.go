@@ -46,7 +46,7 @@ type goal struct {
 
 var (
 	succeeded = goal{until: "the nodes are verified and uncordoned", deleted: missed, check: func(m *fettlev1alpha1.Maintenance) outcome {
-		skipped := m.Status.Reason == string(planner.NodeQuarantined)
+		skipped := maintenance.WasSkipped(&m.Status)
 		if m.Finished() && !skipped && m.Status.Phase != fettlev1alpha1.MaintenanceSucceeded && m.Status.Phase != fettlev1alpha1.MaintenanceSelfHealed {
 			return missed
 		}

@@ -5,16 +5,14 @@ import (
 	"fmt"
 
 	corev1 "k8s.io/api/core/v1"
-	policyv1 "k8s.io/api/policy/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/fields"
 	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apimachinery/pkg/runtime"
-	"k8s.io/client-go/kubernetes"
 	"k8s.io/client-go/tools/pager"
+	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
-	"github.com/fettle-dev/fettle/internal/decide/eviction"
 	"github.com/fettle-dev/fettle/internal/decide/view"
 	"github.com/fettle-dev/fettle/internal/plugin/fleet"
 	"github.com/fettle-dev/fettle/internal/plugin/forecast"
@@ -55,7 +53,7 @@ func load(ctx context.Context, s *session.Session, rollouts, rules bool) (_ *for
 			return nil, nil, fmt.Errorf("list DeploymentPolicies: %w", err)
 		}
 		c.Policies = policies.Items
-		c.Jobs = jobLister(ctx, s)
+		c.Jobs = jobLister(ctx, s, api)
 	}
 	flags := o.ControllerFlags()
 	c.Settings = flags.Settings
@@ -76,7 +74,11 @@ func addPods(ctx context.Context, s *session.Session, drains *forecast.Drains) e
 	if err != nil {
 		return err
 	}
-	budgets, err := listBudgets(ctx, kube)
+	api, err := s.Client()
+	if err != nil {
+		return err
+	}
+	budgets, err := fleet.ListBudgets(ctx, api)
 	if err != nil {
 		return err
 	}
@@ -92,8 +94,7 @@ func addPods(ctx context.Context, s *session.Session, drains *forecast.Drains) e
 	})
 	for _, selector := range selectors {
 		if err := pods.EachListItem(ctx, metav1.ListOptions{FieldSelector: selector.String()}, func(item runtime.Object) error {
-			pod := item.(*corev1.Pod)
-			drains.Add(pod, budgets[pod.Namespace])
+			drains.Add(item.(*corev1.Pod), budgets)
 			return nil
 		}); err != nil {
 			return fmt.Errorf("list pods: %w", err)
@@ -103,42 +104,17 @@ func addPods(ctx context.Context, s *session.Session, drains *forecast.Drains) e
 	return nil
 }
 
-// listBudgets returns the PodDisruptionBudgets by namespace.
-func listBudgets(ctx context.Context, kube kubernetes.Interface) (map[string][]policyv1.PodDisruptionBudget, error) {
-	all, err := kube.PolicyV1().PodDisruptionBudgets("").List(ctx, metav1.ListOptions{})
-	if err != nil {
-		return nil, fmt.Errorf("list PodDisruptionBudgets: %w", err)
-	}
-	byNamespace := map[string][]policyv1.PodDisruptionBudget{}
-	for _, b := range all.Items {
-		byNamespace[b.Namespace] = append(byNamespace[b.Namespace], b)
-	}
-	return byNamespace, nil
-}
-
 // jobLister returns a function that lists the pods of each selector once.
-func jobLister(ctx context.Context, s *session.Session) func(labels.Selector) view.Jobs {
+func jobLister(ctx context.Context, s *session.Session, c client.Reader) func(labels.Selector) view.Jobs {
 	listed := map[string]view.Jobs{}
-	pods := pager.New(func(ctx context.Context, o metav1.ListOptions) (runtime.Object, error) {
-		kube, err := s.Kube()
-		if err != nil {
-			return nil, err
-		}
-		return kube.CoreV1().Pods("").List(ctx, o)
-	})
 	return func(selector labels.Selector) view.Jobs {
-		if jobs, known := listed[selector.String()]; known {
-			return jobs
-		}
-		jobs := view.Jobs{ByNode: map[string][]string{}}
-		listed[selector.String()] = jobs
-		if err := pods.EachListItem(ctx, metav1.ListOptions{LabelSelector: selector.String(), FieldSelector: view.ActivePods}, func(item runtime.Object) error {
-			if pod := item.(*corev1.Pod); eviction.IsJob(pod, selector) {
-				jobs.ByNode[pod.Spec.NodeName] = append(jobs.ByNode[pod.Spec.NodeName], pod.Namespace+"/"+pod.Name)
+		jobs, known := listed[selector.String()]
+		if !known {
+			var err error
+			if jobs, err = fleet.ListJobs(ctx, c, selector, ""); err != nil {
+				s.Warnf("the order of nodes leaves out protected pods: %s", s.Explain(ctx, err))
 			}
-			return nil
-		}); err != nil {
-			s.Warnf("the order of nodes leaves out protected pods: %s", s.Explain(ctx, err))
+			listed[selector.String()] = jobs
 		}
 		return jobs
 	}

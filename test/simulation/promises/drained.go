@@ -67,12 +67,12 @@ func mayStay(h *history, w work, pod *corev1.Pod, reboots bool) bool {
 	switch {
 	case metav1.GetControllerOf(pod).Kind == "DaemonSet":
 		return true
-	case w.NodeWright != "":
-		return tolerant || system
 	case tolerant && !pod.CreationTimestamp.Time.Before(w.started): // a replacement
 		return true
 	case system && h.ever(w.started.Add(-lag), alone):
 		return true
+	case w.NodeWright != "":
+		return false
 	case h.possibly(isUnreachable(w.node)):
 		return true
 	}
@@ -96,5 +96,7 @@ func checkRemoval(h *history, pod *corev1.Pod, verb string, fail failFunc) {
 	case h.mayEvictCrashed(pod):
 	case pod.Labels["app"] == ProtectedApp && !h.possibly(unprotected) && len(h.brokenFaults(node)) == 0:
 		fail(node, "the protected pod %s was evicted", pod.Name)
+	case isJob(pod) && h.surely(func(s *state) bool { return s.onlyWaitsForAllJobs(node) }) && len(h.brokenFaults(node)) == 0:
+		fail(node, "the job %s was evicted", pod.Name)
 	}
 }

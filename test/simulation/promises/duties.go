@@ -86,7 +86,7 @@ var duties = []duty{
 		_, is := e.(Tick)
 		return is && anyOf(h.now().maintenances, func(m *fettlev1alpha1.Maintenance) bool {
 			onlyUnnamed := func(s *state) bool { return s.runsJob(m.Spec.NodeName) && !s.runsProtectedPod(m.Spec.NodeName) }
-			return !m.Finished() && finishesJobs(repairedFault(m)) && h.now().protects(m) && h.lasted(decisiveTime, onlyUnnamed)
+			return !m.Finished() && finishesJobs(repairedFault(m)) && h.now().fleetPolicy.Spec.PodNonInterruptLabels != nil && h.lasted(decisiveTime, onlyUnnamed)
 		})
 	}},
 }

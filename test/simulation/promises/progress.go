@@ -174,7 +174,7 @@ func (s *state) waitsOpen(node string) bool {
 func (s *state) starves(node string, precedes func(w work, node string) bool) bool {
 	awaitsNoJob := func(p *fettlev1alpha1.RepairPolicy, r fettlev1alpha1.RepairRule) bool {
 		protected := (r.WhenIdle || p.Spec.PodNonInterruptLabels != nil) && s.runsProtectedPod(node)
-		return !protected && (!r.FinishJobs || !s.runsJob(node))
+		return !protected && (!r.FinishJobs && !r.WhenIdle || !s.runsJob(node))
 	}
 	return s.needsRepair(node, awaitsNoJob) && !s.repairMayWait(node, precedes)
 }

@@ -31,6 +31,8 @@ type work struct {
 	disruptive bool
 	// protects is true if the work waits for protected pods. With whenIdle, it leaves the node in service meanwhile.
 	protects, whenIdle bool
+	// allJobs is true if it also waits for the jobs that no selector names.
+	allJobs bool
 	// awaitsStep is true during a drain, and until the next step of a Maintenance begins.
 	awaitsStep bool
 	// replaces is true once the work may delete its Node. handedOver is also true while a remediator may.
@@ -79,6 +81,7 @@ func (s *state) specifiedWork(m *fettlev1alpha1.Maintenance) work {
 		bulk:     m.Spec.Bulk,
 		urgent:   m.Spec.Urgency == fettlev1alpha1.UrgencyUrgent,
 		protects: s.protects(m),
+		allJobs:  letsJobsFinish(m) && (m.Spec.Repair == nil || m.Spec.PodNonInterruptLabels == nil),
 		whenIdle: m.Spec.WhenIdle,
 		holds:    m.Spec.Steps[0].Hold != nil && !m.Spec.Released,
 		wasHold:  m.Spec.Steps[0].Hold != nil,
@@ -112,10 +115,18 @@ func (s *state) maintenanceWork(m *fettlev1alpha1.Maintenance) work {
 	return w
 }
 
-// protects reports whether a Maintenance has a selector of its own, or uses that of the FleetPolicy.
+func letsJobsFinish(m *fettlev1alpha1.Maintenance) bool {
+	return m.Spec.Urgency != fettlev1alpha1.UrgencyUrgent || m.Spec.WhenIdle || finishesJobs(repairedFault(m))
+}
+
+// protects reports whether a Maintenance waits for the protected pods, which are jobs too.
 func (s *state) protects(m *fettlev1alpha1.Maintenance) bool {
-	inherits := m.Spec.Urgency != fettlev1alpha1.UrgencyUrgent || m.Spec.WhenIdle || finishesJobs(repairedFault(m))
-	return m.Spec.PodNonInterruptLabels != nil || inherits && s.fleetPolicy.Spec.PodNonInterruptLabels != nil
+	return m.Spec.PodNonInterruptLabels != nil || letsJobsFinish(m)
+}
+
+// onlyWaitsForAllJobs reports whether a node has open work, and all of it lets every job finish.
+func (s *state) onlyWaitsForAllJobs(node string) bool {
+	return s.hasWork(node, isDisruptive) && !s.inQuarantine(node) && !s.hasWork(node, func(w work) bool { return !w.allJobs })
 }
 
 func (s *state) rolloutWork(node string, planned fettlev1alpha1.PlannedWork) work {
@@ -182,7 +193,7 @@ func mayWaitForPods(w work) bool { return (w.protects || finishesJobs(w.fault)) 
 
 // waitsForPods reports whether work only waits for its protected pods, or for all jobs if it lets them finish.
 func (s *state) waitsForPods(w work) bool {
-	if finishesJobs(w.fault) {
+	if w.allJobs || finishesJobs(w.fault) {
 		return !w.committed && s.runsJob(w.node)
 	}
 	return w.protects && !w.committed && s.runsProtectedPod(w.node)

@@ -94,5 +94,5 @@ var trials = []trial{
 	{promises.CrashInStorm, repair, "Result.isInStorm", "return false"},
 	{promises.LastingTicket, ticket, "Lasting", "return nil"},
 	{promises.LeftToRepair, planner, "admitter.repairWait", "return Wait{}"},
-	{promises.UnnamedJobs, view, "WaitsForPossibleJobs", "return false"},
+	{promises.UnnamedJobs, view, "WaitsForUnnamedJobs", "return false"},
 }

@@ -173,8 +173,9 @@ spec:
                   rule: '!has(self.onTimeout) || self.onTimeout == ''Wait'' || has(self.timeout)
                     && duration(self.timeout) > duration(''0s'')'
               interruptionBudget:
-                description: interruptionBudget limits how many selected nodes are
-                  worked on at once. The default is all of them.
+                description: |-
+                  interruptionBudget limits how many selected nodes are worked on at once. By default, the FleetPolicy's maxUnavailable
+                  does, also if no package has an interrupt.
                 properties:
                   count:
                     description: count is a number of nodes.
@@ -630,8 +631,8 @@ spec:
                     && duration(self.timeout) > duration(''0s'')'
               podNonInterruptLabels:
                 description: |-
-                  podNonInterruptLabels selects protected pods, which must finish or leave before the node is drained. If it is empty,
-                  that of the FleetPolicy applies, which by default selects none.
+                  podNonInterruptLabels selects protected pods, which must finish or leave before the node is drained. The selectors of the
+                  FleetPolicy add to it. If that has protectedPods, so do the jobs that no selector names.
                 properties:
                   matchExpressions:
                     description: matchExpressions is a list of label selector requirements.

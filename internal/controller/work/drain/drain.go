@@ -78,10 +78,9 @@ func (d *Drainer) Plan(ctx context.Context, node string, c eviction.Config, pods
 	if err := d.Cache.List(ctx, &nodes, client.UnsafeDisableDeepCopy); err != nil {
 		return eviction.Plan{}, fmt.Errorf("list nodes for the drain of node %s: %w", node, err)
 	}
-	c.Maintenance = new(*c.Maintenance) // the caller shares it
 	for i := range nodes.Items {
 		if n := &nodes.Items[i]; n.Name != node && !view.IsUnavailable(n) {
-			c.Maintenance.OtherNodes = append(c.Maintenance.OtherNodes, n)
+			c.State.OtherNodes = append(c.State.OtherNodes, n)
 		}
 	}
 	return c.Plan(pods), nil

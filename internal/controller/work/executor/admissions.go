@@ -22,6 +22,8 @@ type admissionState struct {
 	lastDrainStep    time.Time
 	// detachingSince is when the drain started to wait only for volumes.
 	detachingSince time.Time
+	// evictionsStarted is eviction.State.Started for a rollout. It is not stored, so a new leader evicts a replacement once more.
+	evictionsStarted time.Time
 	// blockedSince is since when the work has waited for its drain, its agent or another controller, or zero.
 	blockedSince time.Time
 	// delayed is true once pods have delayed the drain, and evicted once it has evicted any.

@@ -64,6 +64,7 @@ func (r *nodeReconciler) advanceDrain(ctx context.Context, w source, s *admissio
 			s.drain = nil
 			s.protected = nil
 			s.detachingSince = time.Time{}
+			s.evictionsStarted = time.Time{}
 		})
 		w.amend(r, planner.Undrain)
 		if m, is := w.(*maintenanceWork); is {
@@ -184,10 +185,19 @@ func (r *nodeReconciler) evictableNode(ctx context.Context) *corev1.Node {
 	return node
 }
 
+// drainRules returns the rules of work that is still wanted on the node.
+func (r *nodeReconciler) drainRules(w source) view.DrainRules {
+	rules := w.rules().On(r.node, r.o.Namespace)
+	if _, is := w.(rolloutWork); is {
+		rules.Eviction.State.Started = r.executor.admissions.get(r.node.Name, w.key()).evictionsStarted
+	}
+	return rules
+}
+
 // drainStep returns the protected pods on the node. If there are none, it also evicts as many other pods as allowed and
 // returns what remains.
 func (r *nodeReconciler) drainStep(ctx context.Context, w source, admission string, next planner.Step) (protected, drained *planner.DrainProgress, err error) {
-	rules := w.rules().On(r.node, r.o.Namespace)
+	rules := r.drainRules(w)
 	if next.Action == planner.ListProtected && !rules.Protects() {
 		return progressOfDrain(eviction.Progress{}), nil, nil
 	}
@@ -195,15 +205,23 @@ func (r *nodeReconciler) drainStep(ctx context.Context, w source, admission stri
 	if err != nil {
 		return nil, nil, err
 	}
-	protected = r.awaitedJobs(w, pods, next)
+	protected = r.awaitedJobs(ctx, w, pods, next)
 	if protected.Left > 0 || next.Action == planner.ListProtected {
 		return protected, nil, nil
 	}
 	config := rules.Eviction
 	config.DisableEviction = config.DisableEviction || next.Action == planner.DeleteSlice
 	progress, err := r.executor.drainer.Step(ctx, r.node.Name, pods, config, drain.Hooks{
-		MayEvict: func() bool { return r.mayEvict(ctx, w, admission) },
-		Evicted:  func(pod *corev1.Pod) { w.onEvicted(r.executor, pod) },
+		MayEvict: func() bool {
+			may := r.mayEvict(ctx, w, admission)
+			r.executor.admissions.update(r.node.Name, w.key(), func(s *admissionState) {
+				if may && s.evictionsStarted.IsZero() {
+					s.evictionsStarted = eviction.StartTime(pods, time.Now())
+				}
+			})
+			return may
+		},
+		Evicted: func(pod *corev1.Pod) { w.onEvicted(r.executor, pod) },
 	})
 	if err != nil {
 		return nil, nil, err
@@ -220,10 +238,10 @@ func (r *nodeReconciler) drainStep(ctx context.Context, w source, admission stri
 }
 
 // awaitedJobs describes the protected pods, and notifies their owners.
-func (r *nodeReconciler) awaitedJobs(w source, pods []corev1.Pod, next planner.Step) *planner.DrainProgress {
+func (r *nodeReconciler) awaitedJobs(ctx context.Context, w source, pods []corev1.Pod, next planner.Step) *planner.DrainProgress {
 	var jobs []eviction.Remaining
 	if !next.Unprotected {
-		jobs = r.besideOtherWork(w.rules().On(r.node, r.o.Namespace)).Protected(pods)
+		jobs = r.besideOtherWork(r.drainRules(w)).Protected(pods, r.watchedBudgets(ctx))
 	}
 	r.reportAwaited(pods, jobs, w.cause())
 	return progressOfDrain(eviction.Progress{Remaining: jobs})

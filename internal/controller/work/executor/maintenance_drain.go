@@ -62,11 +62,11 @@ func (r *nodeReconciler) newMaintenanceWork(in maintenance.Input, status fettlev
 // that write, so that every leader recognizes the same pods as replacements.
 func (r *nodeReconciler) recordDrainStart(ctx context.Context, work source, next planner.Step) (bool, error) {
 	w, is := work.(*maintenanceWork)
-	if !is || next.Action == planner.ListProtected || !w.Eviction.Maintenance.Started.IsZero() {
+	if !is || next.Action == planner.ListProtected || !w.Eviction.State.Started.IsZero() {
 		return false, nil
 	}
 	pods, err := r.executor.drainer.Pods(ctx, r.node.Name)
-	if err != nil || !next.Unprotected && len(w.Protected(pods)) > 0 {
+	if err != nil || !next.Unprotected && len(w.Protected(pods, r.watchedBudgets(ctx))) > 0 {
 		return false, err
 	}
 	plan, err := r.executor.drainer.Plan(ctx, r.node.Name, w.Eviction, pods)

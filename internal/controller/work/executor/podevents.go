@@ -87,5 +87,5 @@ func (r *nodeReconciler) reportJobsBeforeAdmission(ctx context.Context, in maint
 		return // only events are lost
 	}
 	rules := r.besideOtherWork(r.snapshot.MaintenanceDrainRules(m, &in, r.o.Namespace))
-	r.reportAwaited(pods, rules.Protected(pods), maintenance.EvictionCause(m))
+	r.reportAwaited(pods, rules.Protected(pods, r.watchedBudgets(ctx)), maintenance.EvictionCause(m))
 }

@@ -139,7 +139,7 @@ func (r *nodeReconciler) watchQuarantine(ctx context.Context, in maintenance.Inp
 	r.requeueForPods(ctx, rules.Eviction, pods)
 	plan, err := r.executor.drainer.Plan(ctx, r.node.Name, rules.Eviction, pods)
 	var evicts bool
-	in.Pods, evicts = rules.Classify(pods, plan, last.notEvicted)
+	in.Pods, evicts = rules.Classify(pods, r.watchedBudgets(ctx), plan, last.notEvicted)
 	in.Hardware = last.host.hardware
 	if err != nil || evicts && !r.staysRefused(ctx, plan, rules.Eviction, last.notEvicted) {
 		return in, false
@@ -189,11 +189,11 @@ func (r *nodeReconciler) tendPods(ctx context.Context, in *maintenance.Input, ru
 	}
 	state := r.executor.admissions.syncWithPlan(r.node.Name, quarantineWork, nil)
 	var evicts bool
-	in.Pods, evicts = rules.Classify(pods, plan, state.notEvicted)
+	in.Pods, evicts = rules.Classify(pods, r.watchedBudgets(ctx), plan, state.notEvicted)
 	r.reportAwaited(pods, in.Pods.Remaining, maintenance.EvictionCause(m))
 	switch {
 	case !evicts, state.drainRunning, r.now.Sub(state.lastDrainStep) < drainRetry:
-	case rules.Eviction.Maintenance.Started.IsZero(): // as in recordDrainStart, the evictions wait for this write
+	case rules.Eviction.State.Started.IsZero(): // as in recordDrainStart, the evictions wait for this write
 		in.Maintenance = m.DeepCopy()
 		maintenance.RecordDrainStart(in.Maintenance, pods, r.now)
 	default:

@@ -78,7 +78,7 @@ func (r *nodeReconciler) stateToAdopt(nodeWright string) string {
 func (r *nodeReconciler) updatePlan(w *view.NodeWright, planned *fettlev1alpha1.PlannedWork, s *ledger.Entry) {
 	hold := cmp.Or(r.snapshot.StopReason(w, r.node), s.HoldReason(), r.stageGuard(planned).Reason)
 	work := view.NodePlan(w.Base, view.OwnPlan(planned, w), r.o.Ledger.PinnedDigests(w.Object.UID), s.Requests)
-	if work.Revision == planned.Revision || w.Invalid {
+	if work.Revision == planned.Revision || w.KeepsPlans() {
 		r.edits = append(r.edits, planEdit{nodeWright: work.NodeWright, hold: new(string(hold))})
 		return
 	}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
+	policyv1 "k8s.io/api/policy/v1"
 
 	"github.com/fettle-dev/fettle/internal/decide/eviction"
 	"github.com/fettle-dev/fettle/internal/decide/planner"
@@ -27,16 +28,27 @@ func (r *nodeReconciler) watchedPods(ctx context.Context) ([]corev1.Pod, error) 
 	return r.executor.pods.Get(ctx, r.node.Name, r.node.Name)
 }
 
+// watchedBudgets returns the PodDisruptionBudgets as their watches show them. It is safe for concurrent use.
+func (r *nodeReconciler) watchedBudgets(ctx context.Context) eviction.Budgets {
+	return func(namespace string) []policyv1.PodDisruptionBudget {
+		budgets, _ := r.executor.budgets.Get(ctx, namespace, r.node.Name) // without them, a pod counts as a job
+		return budgets
+	}
+}
+
 // requeueForPods schedules a reconcile for the changes of a drain that no event of the node or its pods announces.
 func (r *nodeReconciler) requeueForPods(ctx context.Context, c eviction.Config, pods []corev1.Pod) {
-	if c.Maintenance == nil || c.Maintenance.NodeDead {
+	if c.State.NodeDead {
+		return
+	}
+	if c.NeedsOtherNodes(pods) {
+		r.requeueAfter(otherNodesInterval)
+	}
+	if c.State.Now.IsZero() { // a rollout passes no pod
 		return
 	}
 	if dead, silent := r.health(ctx).DeadAt(); silent {
 		r.requeueAfter(dead.Sub(r.now))
-	}
-	if c.NeedsOtherNodes(pods) {
-		r.requeueAfter(otherNodesInterval)
 	}
 	for i := range pods {
 		if graceEnds := pods[i].DeletionTimestamp; graceEnds != nil { // the pod may come to count as stuck
@@ -76,9 +88,9 @@ func (r *nodeReconciler) drainIsUnchanged(ctx context.Context, w source, last *a
 	if err != nil {
 		return false // the step reports it
 	}
-	rules := w.rules().On(r.node, r.o.Namespace)
+	rules := r.drainRules(w)
 	r.requeueForPods(ctx, rules.Eviction, pods)
-	if !reflect.DeepEqual(r.awaitedJobs(w, pods, next), last.protected) {
+	if !reflect.DeepEqual(r.awaitedJobs(ctx, w, pods, next), last.protected) {
 		return false
 	}
 	if last.protected.Left > 0 || next.Action == planner.ListProtected {

@@ -125,7 +125,7 @@ func TestTrimmedPodsDrainAlike(t *testing.T) {
 	} {
 		pod := newPod("web", "a")
 		change(pod)
-		config := eviction.Config{Force: true, Maintenance: &eviction.Maintenance{Started: started}}
+		config := eviction.Config{Force: true, State: eviction.State{Started: started}}
 		want := config.Plan([]corev1.Pod{*pod})
 		got := config.Plan([]corev1.Pod{trimPod(pod.DeepCopy())})
 		if len(got.Evict) > 0 || !reflect.DeepEqual(got.Remaining, want.Remaining) || !reflect.DeepEqual(got.Left, want.Left) {

@@ -8,6 +8,8 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
+	policyv1 "k8s.io/api/policy/v1"
+	"k8s.io/apimachinery/pkg/api/equality"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/fields"
 	"k8s.io/apimachinery/pkg/labels"
@@ -25,11 +27,13 @@ var activePods = fields.ParseSelectorOrDie(view.ActivePods)
 // syncTimeout is how long the order of work waits for a new watch.
 const syncTimeout = time.Minute
 
-// podWatch follows the active pods that match a selector. It keeps only their names and nodes.
+// podWatch follows the active pods that match a selector. It keeps only their names and nodes, and the labels of those
+// that a PodDisruptionBudget would make a service.
 type podWatch struct {
-	store     toolscache.Store
-	stop      context.CancelFunc
-	hasSynced func() bool
+	// budgets is filled only for the unnamed jobs.
+	store, budgets toolscache.Store
+	stop           context.CancelFunc
+	hasSynced      func() bool
 	// changed is true if found is out of date.
 	changed       atomic.Bool
 	found         view.Jobs
@@ -38,13 +42,13 @@ type podWatch struct {
 
 // startPodWatch starts a watch that runs until it is stopped or the context is cancelled.
 func startPodWatch(ctx context.Context, owner *Watcher, selector labels.Selector) *podWatch {
-	w := &podWatch{started: time.Now()}
+	w := &podWatch{started: time.Now(), budgets: toolscache.NewStore(toolscache.MetaNamespaceKeyFunc)}
 	changed := func(pod any) {
 		w.changed.Store(true)
 		owner.jobsChanged(podOf(pod).Spec.NodeName)
 	}
 	moved := func(was, is any) { // a new list can replace a pod with one of the same name
-		if podOf(was).Spec.NodeName != podOf(is).Spec.NodeName || !podOf(was).DeletionTimestamp.Equal(podOf(is).DeletionTimestamp) {
+		if a, b := podOf(was), podOf(is); a.Spec.NodeName != b.Spec.NodeName || !a.DeletionTimestamp.Equal(b.DeletionTimestamp) || !maps.Equal(a.Labels, b.Labels) {
 			changed(was)
 			changed(is)
 		}
@@ -71,13 +75,44 @@ func startPodWatch(ctx context.Context, owner *Watcher, selector labels.Selector
 	w.hasSynced = informer.HasSynced
 	ctx, w.stop = context.WithCancel(ctx)
 	go informer.RunWithContext(ctx)
+	if eviction.SelectsUnnamed(selector) {
+		budgets := w.watchBudgets(owner)
+		w.hasSynced = func() bool { return informer.HasSynced() && budgets.HasSynced() }
+		go budgets.RunWithContext(ctx)
+	}
 	go func() {
 		overdue := time.AfterFunc(syncTimeout, owner.Wake)
 		defer overdue.Stop()
-		toolscache.WaitForCacheSync(ctx.Done(), informer.HasSynced)
+		toolscache.WaitForCacheSync(ctx.Done(), w.hasSynced)
 		owner.Wake()
 	}()
 	return w
+}
+
+// watchBudgets returns an informer that fills w.budgets.
+func (w *podWatch) watchBudgets(owner *Watcher) (informer toolscache.Controller) {
+	changed := func(any) {
+		w.changed.Store(true)
+		owner.Wake()
+	}
+	w.budgets, informer = toolscache.NewInformerWithOptions(toolscache.InformerOptions{
+		ObjectType: &policyv1.PodDisruptionBudget{},
+		Handler: toolscache.ResourceEventHandlerFuncs{AddFunc: changed, DeleteFunc: changed, UpdateFunc: func(was, is any) {
+			if !equality.Semantic.DeepEqual(was.(*policyv1.PodDisruptionBudget).Spec.Selector, is.(*policyv1.PodDisruptionBudget).Spec.Selector) {
+				changed(is)
+			}
+		}},
+		ListerWatcher: &toolscache.ListWatch{
+			ListWithContextFunc: func(ctx context.Context, o metav1.ListOptions) (runtime.Object, error) {
+				budgets := &policyv1.PodDisruptionBudgetList{}
+				return budgets, owner.Client.List(ctx, budgets, &client.ListOptions{Limit: o.Limit, Continue: o.Continue, Raw: &o})
+			},
+			WatchFuncWithContext: func(ctx context.Context, o metav1.ListOptions) (watch.Interface, error) {
+				return owner.Client.Watch(ctx, &policyv1.PodDisruptionBudgetList{}, &client.ListOptions{Raw: &o})
+			},
+		},
+	})
+	return informer
 }
 
 func podOf(object any) *corev1.Pod {
@@ -97,7 +132,11 @@ func trimPod(object any, selector labels.Selector, namespace string) any {
 		return object
 	}
 	trimmed := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: pod.Namespace, Name: pod.Name, ResourceVersion: pod.ResourceVersion, DeletionTimestamp: pod.DeletionTimestamp}}
-	if eviction.IsJob(pod, selector) && !(eviction.Config{Namespace: namespace}).IsOwn(pod) {
+	keepLabels := func(string) []policyv1.PodDisruptionBudget {
+		trimmed.Labels = labels.Merge(pod.Labels, nil)
+		return nil
+	}
+	if eviction.IsJob(pod, selector, keepLabels) && !(eviction.Config{Namespace: namespace}).IsOwn(pod) {
 		trimmed.Spec.NodeName = pod.Spec.NodeName
 	}
 	return trimmed
@@ -109,16 +148,23 @@ func (w *podWatch) jobs() view.Jobs {
 		return view.Jobs{Unknown: true, Overdue: time.Since(w.started) >= syncTimeout}
 	}
 	if w.changed.Swap(false) {
-		w.found = jobsOf(w.store.List())
+		var budgets []policyv1.PodDisruptionBudget
+		for _, object := range w.budgets.List() {
+			budgets = append(budgets, *object.(*policyv1.PodDisruptionBudget))
+		}
+		w.found = jobsOf(w.store.List(), eviction.BudgetsIn(budgets))
 	}
 	return w.found
 }
 
-func jobsOf(pods []any) view.Jobs {
+func jobsOf(pods []any, budgets eviction.Budgets) view.Jobs {
 	jobs := view.Jobs{ByNode: map[string][]string{}, GraceEnds: map[string]time.Time{}}
 	running := map[string]bool{}
 	for _, object := range pods {
 		pod := podOf(object)
+		if pod.Labels != nil && len(eviction.BudgetsOf(pod, budgets(pod.Namespace))) > 0 {
+			continue
+		}
 		node := pod.Spec.NodeName
 		jobs.ByNode[node] = append(jobs.ByNode[node], pod.Namespace+"/"+pod.Name)
 		switch ends := pod.DeletionTimestamp; {

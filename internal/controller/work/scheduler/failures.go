@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"slices"
-	"time"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/decide/harm"
@@ -48,7 +47,8 @@ func (p *pass) readUninstall(ctx context.Context, w *view.NodeWright, members []
 	exposure := p.scheduler.exposures[w.Object.Name]
 	harmed, halt := exposure.Uninstall.Update(&p.cluster, p.harm, w, members, lost, view.Harm{Resumed: deleted})
 	lost = slices.DeleteFunc(lost, func(n view.LostNode) bool { return n.Picked.After(deleted) })
-	if len(lost) > 0 {
+	if len(lost)+len(failures.Exposed) > 0 {
+		failures.Exposed = nil // a successor may come much later
 		failures.Packages = installed.PackagesHash
 		failures.Lost = append(failures.Lost, lost...)
 		failures.Harm = exposure.Install.Current(failures.Harm).WithLost(lost)
@@ -64,22 +64,22 @@ func (p *pass) readUninstall(ctx context.Context, w *view.NodeWright, members []
 
 // forgetHarm lets a NodeWright continue that has harmed nodes or objects of the health gate. It reports whether there was such harm.
 func (p *pass) forgetHarm(ctx context.Context, w *view.NodeWright) (harmed bool, _ error) {
-	resumed := view.Harm{Resumed: p.now.Truncate(time.Second)}
 	exposure := cmp.Or(p.scheduler.exposures[w.Object.Name], &view.Exposure{})
 	if w.Deleting {
 		harmed = len(exposure.Uninstall.Current(view.Harm{}).Nodes) > 0
-		exposure.Uninstall.Set(resumed)
+		exposure.Uninstall.Set(view.Harm{}.AfterRetry(w, p.now))
 		return harmed, nil
 	}
 	failures, err := p.o.NodeWrights.Failures(ctx, w)
-	harmed = len(exposure.Install.Current(failures.Harm).Nodes) > 0 || len(failures.Gate.Objects) > 0
+	known := exposure.Install.Current(failures.Harm)
+	harmed = len(known.Nodes) > 0 || len(failures.Gate.Objects) > 0 || w.HaltedBefore
 	if err != nil || !harmed {
 		return false, err
 	}
 	failures.Gate = view.ClosedGate{}
 	failures.Packages = w.PackagesHash
-	failures.Harm = resumed
-	exposure.Install.Set(resumed)
+	failures.Harm = known.AfterRetry(w, p.now)
+	exposure.Install.Set(failures.Harm)
 	return true, p.o.NodeWrights.RecordFailures(ctx, w, failures)
 }
 
@@ -88,9 +88,9 @@ func (p *pass) newlyLost(w *view.NodeWright, members []view.Row, failures view.F
 	exposure := p.scheduler.exposures[w.Object.Name]
 	if exposure == nil || exposure.Packages != w.PackagesHash {
 		previous := exposure
-		exposure = view.NewExposure(w, p.now)
+		exposure = view.NewExposure(w, failures, p.now)
 		if previous != nil {
-			exposure.Install.Set(previous.Install.Current(failures.Harm).ForNextVersion(&p.cluster, members))
+			exposure.Install.Set(previous.Install.Current(failures.Harm).AfterEdit(&p.cluster, w, members))
 		}
 		p.scheduler.exposures[w.Object.Name] = exposure
 	}
@@ -99,14 +99,16 @@ func (p *pass) newlyLost(w *view.NodeWright, members []view.Row, failures view.F
 }
 
 // recordFailures stores the failures of a NodeWright whose batch state has been written.
-func (p *pass) recordFailures(ctx context.Context, w *view.NodeWright, f *view.Failures) error {
+func (p *pass) recordFailures(ctx context.Context, w *view.NodeWright, f *view.Failures, halt string) error {
 	if w.Deleting || w.StopMessage() != "" || !p.o.Leadership.IsLeader() { // a restore may not have brought its policy yet
 		return nil
 	}
-	*f = p.cluster.NextFailures(*f, w, p.o.NodeWrights.BatchesOf(w.Object))
+	exposure := p.scheduler.exposures[w.Object.Name]
+	f.Exposed = exposure.ToRecord(&p.cluster, f.Exposed)
+	*f = p.cluster.NextFailures(*f, w, p.o.NodeWrights.BatchesOf(w.Object), halt)
 	if err := p.o.NodeWrights.RecordFailures(ctx, w, *f); err != nil {
 		return err
 	}
-	p.scheduler.exposures[w.Object.Name].Recorded()
+	exposure.Recorded()
 	return nil
 }

@@ -71,7 +71,7 @@ func (p *pass) readRow(w *view.NodeWright, node int, r *ledger.Row) (row view.Ro
 // applyOutcome records the batch state, grants admissions, and records why the other nodes wait.
 func (p *pass) applyOutcome(ctx context.Context, w *view.NodeWright, index int, o planner.Outcome) error {
 	recorded, err := p.syncBatches(ctx, w, p.fleet.Rollouts[index].Compartments, p.fleet.Rollouts[index].Members, o.Batches)
-	changed := p.o.Status.SetUnready(w, p.batchUnready[index])
+	changed := p.o.Status.SetRollout(w, &p.fleet.Rollouts[index], p.batchUnready[index])
 	all := true
 	for i := range p.rows[index] {
 		r := &p.rows[index][i]
@@ -108,7 +108,7 @@ func (p *pass) applyOutcome(ctx context.Context, w *view.NodeWright, index int, 
 	if !all { // an unknown node closes the gate as a precaution
 		return nil
 	}
-	return p.recordFailures(ctx, w, &p.failures[index])
+	return p.recordFailures(ctx, w, &p.failures[index], p.fleet.Rollouts[index].Halt)
 }
 
 // countAdmitted returns the number of members that have been admitted.

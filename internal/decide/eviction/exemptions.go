@@ -11,8 +11,10 @@ import (
 	"github.com/fettle-dev/fettle/internal/decide/tolerations"
 )
 
-// Maintenance makes a drain evict what kubectl drain evicts, including kube-system pods and pods that tolerate the cordon.
-type Maintenance struct {
+// State is what a drain knows about its node beyond the pods. That of a rollout has only Started and OtherNodes, so it waits for
+// terminating pods without a limit.
+type State struct {
+	// Now, unless it is zero, reports pods that have outlasted their grace period as stuck.
 	Now time.Time
 	// NodeDead skips all pods, because nothing on the node can stop them or confirm their end.
 	NodeDead bool
@@ -24,7 +26,7 @@ type Maintenance struct {
 	OtherNodes []*corev1.Node
 }
 
-// Reasons that only the drain of a Maintenance has.
+// Reasons for which a drain may leave a pod.
 const (
 	// Replacement means that the pod came to the cordoned node after the evictions had started. It stays.
 	Replacement Reason = "Replacement"
@@ -36,59 +38,65 @@ const (
 	Unconfirmed Reason = "Unconfirmed"
 )
 
-// NeedsOtherNodes reports whether the plan for these pods depends on Maintenance.OtherNodes.
+// StartTime returns State.Started for evictions that start now. It covers all pods on the node, even if the API server's clock is ahead.
+func StartTime(pods []corev1.Pod, now time.Time) time.Time {
+	at := now.Truncate(time.Second).Add(-time.Second) // a replacement can be created within this second
+	for i := range pods {
+		if created := pods[i].CreationTimestamp; created.After(at) {
+			at = created.Time
+		}
+	}
+	return at
+}
+
+// NeedsOtherNodes reports whether the plan for these pods depends on State.OtherNodes.
 func (c Config) NeedsOtherNodes(pods []corev1.Pod) bool {
-	return c.Maintenance != nil && slices.ContainsFunc(pods, func(pod corev1.Pod) bool {
+	return slices.ContainsFunc(pods, func(pod corev1.Pod) bool {
 		return !c.skips(&pod) && (pod.Namespace == metav1.NamespaceSystem || c.IsOwn(&pod))
 	})
 }
 
 // CannotProtect reports whether podNonInterruptLabels do not apply to a pod, because it is Fettle's own or cannot finish.
 func (c Config) CannotProtect(pod *corev1.Pod) bool {
-	m := c.Maintenance
-	if m == nil {
-		return false
-	}
-	return c.IsOwn(pod) || m.NodeDead || graceEndedBefore(pod, m.StuckBefore)
+	return c.IsOwn(pod) || c.State.NodeDead || graceEndedBefore(pod, c.State.StuckBefore)
 }
 
-// exemption returns why the drain does not wait for a pod that it would otherwise remove, or "". m may be nil.
-func (m *Maintenance) exemption(pod *corev1.Pod) Reason {
+// exemption returns why the drain does not wait for a pod that it would otherwise remove, or "".
+func (s State) exemption(pod *corev1.Pod) Reason {
 	switch {
-	case m == nil:
-	case m.NodeDead:
+	case s.NodeDead:
 		return Unconfirmed
-	case !m.Started.IsZero() && pod.CreationTimestamp.After(m.Started) && bypassesCordon(pod):
+	case !s.Started.IsZero() && pod.CreationTimestamp.After(s.Started) && BypassesCordon(pod):
 		return Replacement
-	case graceEndedBefore(pod, m.StuckBefore):
+	case graceEndedBefore(pod, s.StuckBefore):
 		return StuckTerminating
-	case pod.DeletionTimestamp == nil && pod.Namespace == metav1.NamespaceSystem && !m.hasOtherNode(pod):
+	case pod.DeletionTimestamp == nil && pod.Namespace == metav1.NamespaceSystem && !s.hasOtherNode(pod):
 		return NoOtherNode
 	}
 	return ""
 }
 
-// isOverdue reports whether a pod has outlasted its grace period. It is false if m is nil.
-func (m *Maintenance) isOverdue(pod *corev1.Pod) bool {
-	return m != nil && graceEndedBefore(pod, m.Now)
+// isOverdue reports whether a pod has outlasted its grace period.
+func (s State) isOverdue(pod *corev1.Pod) bool {
+	return graceEndedBefore(pod, s.Now)
 }
 
 // canMove reports whether an eviction would move a pod to another node.
-func (m *Maintenance) canMove(pod *corev1.Pod) bool {
-	return pod.DeletionTimestamp == nil && !bypassesCordon(pod) && m.hasOtherNode(pod)
+func (s State) canMove(pod *corev1.Pod) bool {
+	return pod.DeletionTimestamp == nil && !BypassesCordon(pod) && s.hasOtherNode(pod)
 }
 
 // hasOtherNode reports whether the pod tolerates the taints of another schedulable node.
-func (m *Maintenance) hasOtherNode(pod *corev1.Pod) bool {
+func (s State) hasOtherNode(pod *corev1.Pod) bool {
 	repels := func(t corev1.Taint) bool {
 		return t.Effect != corev1.TaintEffectPreferNoSchedule && !tolerations.Any(pod.Spec.Tolerations, t, tolerations.WithoutComparison)
 	}
-	return slices.ContainsFunc(m.OtherNodes, func(n *corev1.Node) bool { return !slices.ContainsFunc(n.Spec.Taints, repels) })
+	return slices.ContainsFunc(s.OtherNodes, func(n *corev1.Node) bool { return !slices.ContainsFunc(n.Spec.Taints, repels) })
 }
 
-// bypassesCordon reports whether a pod tolerates the cordon, or its controller has chosen the node. The scheduler's binding leaves
+// BypassesCordon reports whether a pod tolerates the cordon, or its controller has chosen the node. The scheduler's binding leaves
 // no entry in managedFields.
-func bypassesCordon(pod *corev1.Pod) bool {
+func BypassesCordon(pod *corev1.Pod) bool {
 	return toleratesCordon(pod) || metav1.GetControllerOf(pod) != nil && slices.ContainsFunc(pod.ManagedFields, SetsNode)
 }
 
