@@ -1,4 +1,4 @@
-# Tests each GPU node weekly, when it has no protected pods. It needs values.yaml, and podNonInterruptLabels in the FleetPolicy.
+# Tests each GPU node weekly, when it has no jobs. It needs values.yaml.
 #
 # The probe pulls the image and finds out whether the node can be tested, without a drain. Only then does it report GPUTestDue.
 apiVersion: nodewright.nvidia.com/v1alpha1

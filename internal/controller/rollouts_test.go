@@ -94,8 +94,8 @@ func undrainedVolume(node string) []client.Object {
 	claim := &corev1.PersistentVolumeClaim{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "data"}, Spec: corev1.PersistentVolumeClaimSpec{
 		VolumeName: "volume", AccessModes: []corev1.PersistentVolumeAccessMode{corev1.ReadWriteOnce},
 		Resources: corev1.VolumeResourceRequirements{Requests: corev1.ResourceList{corev1.ResourceStorage: resource.MustParse("1Gi")}}}}
-	stays := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "stays"}, Spec: corev1.PodSpec{
-		NodeName: node, Containers: []corev1.Container{{Name: "main", Image: "example.com/web"}}, Tolerations: []corev1.Toleration{{Operator: corev1.TolerationOpExists}},
+	stays := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "stays", Annotations: map[string]string{corev1.MirrorPodAnnotationKey: "static"}}, Spec: corev1.PodSpec{
+		NodeName: node, Containers: []corev1.Container{{Name: "main", Image: "example.com/web"}},
 		Volumes: []corev1.Volume{{Name: "data", VolumeSource: corev1.VolumeSource{PersistentVolumeClaim: &corev1.PersistentVolumeClaimVolumeSource{ClaimName: claim.Name}}}}}}
 	return []client.Object{claim, stays,
 		&storagev1.CSINode{ObjectMeta: metav1.ObjectMeta{Name: node}, Spec: storagev1.CSINodeSpec{Drivers: []storagev1.CSINodeDriver{{Name: "csi.example.com", NodeID: node}}}},

@@ -17,7 +17,7 @@ import (
 // activateConfigs activates the deferred configs that may be applied now, and returns why the others stay deferred.
 func (m *Manager) activateConfigs(ctx context.Context, w *view.NodeWright, rows []ledger.Row) ([]status.Note, error) {
 	var notes []status.Note
-	if !m.o.Leadership.IsLeader() || len(w.DeferredConfigs) == 0 {
+	if !m.o.Leadership.IsLeader() || len(w.DeferredConfigs) == 0 || w.WantsHalted {
 		return nil, nil
 	}
 	failures, err := m.Failures(ctx, w)
@@ -25,7 +25,7 @@ func (m *Manager) activateConfigs(ctx context.Context, w *view.NodeWright, rows 
 		return nil, err
 	}
 	for _, pkg := range w.DeferredConfigs {
-		note := deferralReason(w, pkg, rows, w.HaltedBefore || failures.Harm.Halting != "")
+		note := deferralReason(w, pkg, rows, w.HaltedBefore || failures.Harm.Halting != nil)
 		if note.Reason != "" {
 			notes = append(notes, note)
 			continue
@@ -57,7 +57,8 @@ func (m *Manager) ActivateConfig(ctx context.Context, w *view.NodeWright, pkg st
 // deferralReason returns why the desired config of a package cannot be activated yet, or the zero Note if it can. It
 // can be activated if no node has started the package, every node has finished it, or a node has failed at a stage that
 // uses the config. A node that fails the health gate also counts as failed. Otherwise all other nodes would have to run
-// the broken config before it could be fixed. For the same reason, a rollback or a halted rollout waits only for an uninstall.
+// the broken config before it could be fixed. For the same reason, a rollback waits only for an uninstall, and a halted
+// rollout only for that or for the retry of a failed stage.
 func deferralReason(w *view.NodeWright, pkg string, rows []ledger.Row, halted bool) status.Note {
 	if w.Paused && !w.IsRolledBack() {
 		return deferredNote(pkg, status.Paused, "the NodeWright is paused")
@@ -89,7 +90,7 @@ func deferralReason(w *view.NodeWright, pkg string, rows []ledger.Row, halted bo
 			unfinished = append(unfinished, rows[i].Node.Name)
 		}
 	}
-	broken := failed || halted || w.IsRolledBack()
+	broken := failed || w.IsRolledBack() || halted && hint == ""
 	if broken || !started || len(unfinished) == 0 {
 		return status.Note{}
 	}

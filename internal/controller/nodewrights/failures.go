@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"maps"
-	"slices"
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -36,7 +35,7 @@ func (m *Manager) RecordFailures(ctx context.Context, w *view.NodeWright, f view
 		return fmt.Errorf("record the failures of NodeWright %s in ConfigMap %s: %w", w.Object.Name, wanted.Name, err)
 	}
 	m.configs.written.Put(wanted)
-	if !slices.Equal(view.HaltedIn(stored), f.Harm.Halted) {
+	if !view.SameHalts(view.HaltedIn(stored), f.Harm.Halted) {
 		m.o.Triggers.InvalidateSnapshot()
 	}
 	return nil

@@ -68,13 +68,25 @@ func (d *driverRollout) set(pkg, version string) {
 }
 
 // rollBack does what the plugin's command does.
-func (d *driverRollout) rollBack() {
+func (d *driverRollout) rollBack() { d.rollBackTo(goodDriver, "1.0.0") }
+
+func (d *driverRollout) rollBackTo(driver, tuning string) {
 	d.f.edit(d.t, d.name, func(nw *nodewrightv1alpha1.NodeWright) {
-		driver := nw.Spec.Packages["driver"]
-		driver.Version = goodDriver
-		nw.Spec.Packages["driver"] = driver
+		for name, version := range map[string]string{"driver": driver, "tuning": tuning} {
+			p := nw.Spec.Packages[name]
+			p.Version = version
+			p.ConfigMap = nil
+			nw.Spec.Packages[name] = p
+		}
 		nw.Annotations = map[string]string{view.RestoredAnnotation: fmt.Sprint(nw.Generation + 1)}
 	})
+}
+
+// forget empties the result of reached.
+func (d *driverRollout) forget() {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.got.Clear()
 }
 
 func (d *driverRollout) isComplete() check {
@@ -148,9 +160,7 @@ func TestHaltedVersionStaysHaltedIfItIsAppliedAgain(t *testing.T) {
 				d.rollBack()
 				time.Sleep(pause)
 				p.restart(time.Second)
-				d.mu.Lock()
-				d.got.Clear()
-				d.mu.Unlock()
+				d.forget()
 				d.set("driver", badDriver)
 				p.assertAfter(20*time.Minute, p.rolloutIsHalted(true), d.reaches())
 
@@ -160,6 +170,66 @@ func TestHaltedVersionStaysHaltedIfItIsAppliedAgain(t *testing.T) {
 				p.assertAfter(time.Minute, p.rolloutIsHalted(true))
 				d.retry()
 				p.awaitState("the driver to go on", p.hasBooted(0, 4))
+			}))
+		})
+	}
+}
+
+func TestOtherEditsDoNotReleaseAHaltedDriver(t *testing.T) {
+	t.Parallel()
+	const withConfig = "{packages: {driver: {version: " + badDriver + "}, tuning: {configMap: {mode: new}}}}"
+	// Each case returns the nodes that have the bad driver. It must reach no other.
+	for name, edits := range map[string]func(d *driverRollout) []int{
+		"it returns with the configuration of another package": func(d *driverRollout) []int {
+			d.patch("nodewright/"+d.name, withConfig)
+			d.halt()
+			d.rollBack()
+			d.awaitState("the rollback", d.isComplete())
+			d.forget()
+			d.patch("nodewright/"+d.name, withConfig)
+			return nil
+		},
+		"it returns, and then another package is raised": func(d *driverRollout) []int {
+			d.halt()
+			d.rollBack()
+			d.awaitState("the rollback", d.isComplete())
+			d.forget()
+			d.set("driver", badDriver)
+			time.Sleep(time.Minute)
+			d.set("tuning", "1.1.0")
+			return nil
+		},
+		"a rollback keeps it": func(d *driverRollout) []int {
+			d.set("driver", badDriver)
+			time.Sleep(10 * time.Second)
+			d.set("tuning", "1.1.0")
+			reached := d.halt()
+			d.rollBackTo(badDriver, "1.0.0")
+			time.Sleep(time.Minute)
+			d.restart(time.Second)
+			return reached
+		},
+		"an edit follows a rollback to the halted spec": func(d *driverRollout) []int {
+			reached := d.halt()
+			d.set("tuning", "1.1.0")
+			time.Sleep(10 * time.Minute)
+			d.rollBackTo(badDriver, "1.0.0")
+			time.Sleep(time.Minute)
+			d.set("tuning", "1.2.0")
+			return reached
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			simulate(t, onPool(func(p *pool) {
+				p.patch("fleetpolicy/default", "{disruption: {maxUnavailable: 4}}")
+				d := p.startDrivers(24, 5*time.Minute, withReboot)
+				reached := edits(d)
+				p.assertAfter(30*time.Minute, p.rolloutIsHalted(true), d.reaches(reached...))
+				d.rollBack()
+				p.assertAfter(time.Second, p.rolloutIsHalted(false))
+				p.awaitState("the rollback", d.isComplete())
+				d.set("driver", fixedDriver)
+				p.awaitState("the fix", d.isComplete())
 			}))
 		})
 	}

@@ -70,7 +70,7 @@ func FailuresIn(stored *corev1.ConfigMap, w *NodeWright) Failures {
 }
 
 // HaltedIn returns the Harm.Halted in a ConfigMap, which may be nil.
-func HaltedIn(stored *corev1.ConfigMap) []string { return decodeFailures(stored).Harm.Halted }
+func HaltedIn(stored *corev1.ConfigMap) []Content { return decodeFailures(stored).Harm.Halted }
 
 func decodeFailures(stored *corev1.ConfigMap) (f Failures) {
 	if stored == nil || json.Unmarshal([]byte(stored.Data[failuresKey]), &f) != nil {
@@ -121,7 +121,7 @@ func (f Failures) restore(w *NodeWright, c *planner.Compartment) {
 // NextFailures returns the record after a pass. batches is the recorded state, and halt is planner.Rollout.Halt.
 func (c *Cluster) NextFailures(f Failures, w *NodeWright, batches map[string]planner.Batches, halt string) Failures {
 	next := Failures{Packages: w.PackagesHash, UID: w.Object.UID, Batches: map[string]planner.Batches{}, Gate: f.Gate, Harm: f.Harm, Exposed: f.Exposed}
-	next.Harm.Halting = ""
+	next.Harm.Halting = nil
 	if halt != "" {
 		next.Harm.Halting = w.Content
 	}

@@ -1,9 +1,14 @@
 package view
 
 import (
+	"crypto/sha256"
+	"fmt"
 	"slices"
+	"strconv"
+	"strings"
 	"time"
 
+	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/decide/harm"
 	"github.com/fettle-dev/fettle/internal/decide/planner"
 	"github.com/fettle-dev/fettle/internal/reasons"
@@ -12,12 +17,45 @@ import (
 // maxHalted limits Harm.Halted. The newest are kept.
 const maxHalted = 20
 
+// Content identifies what a spec installs. It has "NAME|VERSION HASH" for each package, and first an item for their number, so that
+// a spec with a further package does not include it.
+type Content []string
+
+func contentOf(work fettlev1alpha1.PlannedWork) Content {
+	content := Content{strconv.Itoa(len(work.Packages))}
+	for i := range work.Packages {
+		p := &work.Packages[i]
+		sum := sha256.Sum256(MustMarshal([]any{p.Desired, p.Spec.Image, p.Spec.ContainerSHA, p.Spec.Env, p.Config}))
+		content = append(content, fmt.Sprintf("%s|%s %x", p.Name, p.Spec.Version, sum[:8]))
+	}
+	return content
+}
+
+// includes reports whether a spec has all of what has halted.
+func (c Content) includes(halted Content) bool {
+	return !slices.ContainsFunc(halted, func(item string) bool { return !slices.Contains(c, item) })
+}
+
+// hasVersion reports whether a spec has a key of a NodeState.
+func (c Content) hasVersion(key string) bool {
+	return slices.ContainsFunc(c, func(item string) bool { return strings.HasPrefix(item, key+" ") })
+}
+
+// revertedBy returns the packages that a rollback takes back, or all of c if there are none.
+func (c Content) revertedBy(rollback Content) Content {
+	reverted := slices.DeleteFunc(slices.Clone(c), func(item string) bool { return !strings.Contains(item, "|") || slices.Contains(rollback, item) })
+	if len(reverted) == 0 {
+		return c
+	}
+	return reverted
+}
+
 // AfterEdit returns the record with which other package versions start, or another configuration during a halt. The damage that is
-// there is not theirs. But unless they come from a rollback, a halt lasts until they have fixed its nodes. c and rows may be nil.
+// there is not theirs. But a halt lasts until they have fixed its nodes, or until a rollback. c and rows may be nil.
 func (h Harm) AfterEdit(c *Cluster, w *NodeWright, rows []Row) Harm {
 	next := Harm{Halted: h.haltedBefore(w)}
 	for _, n := range h.Nodes {
-		n.Unfixed = !w.IsRolledBack() && (n.Unfixed || h.Halting != "" && n.Describe() != "")
+		n.Unfixed = n.Unfixed || h.Halting != nil && n.Describe() != ""
 		if n.Unfixed || !n.Late && !n.Final {
 			n.Excused = true
 			n.Sound = false
@@ -35,22 +73,62 @@ func (h Harm) AfterEdit(c *Cluster, w *NodeWright, rows []Row) Harm {
 
 // AfterRetry returns the record with which the present spec goes on. Other specs stay halted.
 func (h Harm) AfterRetry(w *NodeWright, now time.Time) Harm {
-	halted := slices.DeleteFunc(slices.Clone(h.haltedBefore(w)), func(content string) bool { return content == w.Content })
+	halted := slices.DeleteFunc(slices.Clone(h.haltedBefore(w)), func(c Content) bool { return w.Content.includes(c) || w.desired.includes(c) })
 	return Harm{Resumed: now.Truncate(time.Second), Halted: halted}
 }
 
 // wasEditedDuringHalt reports whether the record is about a halted spec that w has replaced.
 func (h Harm) wasEditedDuringHalt(w *NodeWright) bool {
-	return h.Halting != "" && h.Halting != w.Content
+	return h.Halting != nil && !slices.Equal(h.Halting, w.Content)
 }
 
-func (h Harm) haltedBefore(w *NodeWright) []string {
-	if !h.wasEditedDuringHalt(w) || slices.Contains(h.Halted, h.Halting) {
+func (h Harm) haltedBefore(w *NodeWright) []Content {
+	if !h.wasEditedDuringHalt(w) || slices.ContainsFunc(h.Halted, h.Halting.includes) {
 		return h.Halted
 	}
-	all := slices.Concat(h.Halted, []string{h.Halting})
+	all := slices.Concat(h.Halted, []Content{h.Halting})
 	return all[max(len(all)-maxHalted, 0):]
 }
+
+// isTakenBack reports whether w is a rollback that gives no further node a version that has halted. Any other is an ordinary edit.
+func (h Harm) isTakenBack(w *NodeWright, rows []Row) bool {
+	if !w.IsRolledBack() || w.WantsHalted {
+		return false
+	}
+	hasHalted := func(key string) bool {
+		return slices.ContainsFunc(h.Halted, func(c Content) bool { return c.hasVersion(key) })
+	}
+	var kept []string
+	for name := range w.Object.Spec.Packages {
+		if key := name + "|" + w.Object.Spec.Packages[name].Version; hasHalted(key) {
+			kept = append(kept, key)
+		}
+	}
+	return !slices.ContainsFunc(rows, func(row Row) bool {
+		has := row.Summary.Packages
+		if row.Summary.Touched || len(has) == 0 {
+			return false
+		}
+		for key := range has {
+			if hasHalted(key) && !w.desired.hasVersion(key) {
+				return false // the halt has not spared this node
+			}
+		}
+		return slices.ContainsFunc(kept, func(key string) bool { _, found := has[key]; return !found })
+	})
+}
+
+// noteRollback ends the inherited halt. What the rollback takes back stays halted, also beside other edits.
+func (h *Harm) noteRollback(w *NodeWright) {
+	h.Halted = slices.Clone(h.Halted)
+	for i, halted := range h.Halted {
+		h.Halted[i] = halted.revertedBy(w.desired)
+	}
+	h.endInheritedHalt()
+}
+
+// SameHalts reports whether two values of Harm.Halted are equal.
+func SameHalts(a, b []Content) bool { return slices.EqualFunc(a, b, slices.Equal) }
 
 // inheritedHalt returns the nodes that are still Unfixed. If they are too few for a halt, it ends that state for good.
 func (h *Harm) inheritedHalt() (halt harm.Halt) {
@@ -63,11 +141,15 @@ func (h *Harm) inheritedHalt() (halt harm.Halt) {
 	if len(halt) >= harm.Limit {
 		return halt
 	}
+	h.endInheritedHalt()
+	return nil
+}
+
+func (h *Harm) endInheritedHalt() {
 	h.Nodes = slices.DeleteFunc(h.Nodes, func(n HarmedNode) bool { return n.Unfixed && (n.Late || n.Final) })
 	for i := range h.Nodes {
 		h.Nodes[i].Unfixed = false
 	}
-	return nil
 }
 
 // ApplyHalt stops a rollout that has harmed too many nodes. The harmed ones can still be retried, or get an edit.

@@ -59,9 +59,10 @@ type Harm struct {
 	Left []time.Time `json:"left,omitempty"`
 	// Resumed is the time of the last resume. Nodes that were admitted earlier do not count.
 	Resumed time.Time `json:"resumed,omitzero"`
-	// Halting is the NodeWright.Content that is halted now, or empty. Halted has those that an edit has replaced during their halt.
-	Halting string   `json:"halting,omitempty"`
-	Halted  []string `json:"halted,omitempty"`
+	// Halting is the NodeWright.Content that is halted now, or nil. Halted has those that an edit has replaced during their halt, or
+	// the part of them that a rollback has taken back.
+	Halting Content   `json:"halting,omitempty"`
+	Halted  []Content `json:"halted,omitempty"`
 }
 
 // HarmedNode is a node that has failed, was deleted during its work, or got a fault soon after it.
@@ -76,7 +77,7 @@ type HarmedNode struct {
 
 // IsZero reports whether there is nothing to remember.
 func (h Harm) IsZero() bool {
-	return len(h.Nodes) == 0 && h.Resumed.IsZero() && h.Halting == "" && len(h.Halted) == 0
+	return len(h.Nodes) == 0 && h.Resumed.IsZero() && h.Halting == nil && len(h.Halted) == 0
 }
 
 // WithLost returns the record with the nodes that were deleted during their work.
@@ -123,17 +124,22 @@ func (hw *HarmWatch) Update(c *Cluster, f *harm.Fleet, w *NodeWright, rows []Row
 	}
 	h.Nodes = slices.Clone(h.Nodes)
 	h.Left = slices.Clone(h.Left)
-	halt := hw.update(&h, c, f, w, rows, lost)
+	isTakenBack := len(h.Halted) > 0 && h.isTakenBack(w, rows)
+	if isTakenBack && !slices.ContainsFunc(rows, func(row Row) bool { return row.Unknown }) {
+		h.noteRollback(w)
+	}
+	halt := hw.update(&h, c, f, w, rows, lost, isTakenBack)
 	if len(halt) > 0 {
 		h.Halting = w.Content
 	}
-	if !slices.Equal(h.Nodes, recorded.Nodes) || h.Halting != recorded.Halting || len(h.Left) != len(recorded.Left) || hw.unrecorded != nil {
+	hasSameHalts := slices.Equal(h.Halting, recorded.Halting) && SameHalts(h.Halted, recorded.Halted)
+	if !slices.Equal(h.Nodes, recorded.Nodes) || !hasSameHalts || len(h.Left) != len(recorded.Left) || hw.unrecorded != nil {
 		hw.Set(h)
 	}
 	return h, halt
 }
 
-func (hw *HarmWatch) update(h *Harm, c *Cluster, f *harm.Fleet, w *NodeWright, rows []Row, lost []LostNode) harm.Halt {
+func (hw *HarmWatch) update(h *Harm, c *Cluster, f *harm.Fleet, w *NodeWright, rows []Row, lost []LostNode, isTakenBack bool) harm.Halt {
 	h.addNew(c, f, w, rows, lost)
 	if len(h.Nodes) == 0 {
 		h.Left = nil
@@ -146,7 +152,10 @@ func (hw *HarmWatch) update(h *Harm, c *Cluster, f *harm.Fleet, w *NodeWright, r
 	}
 	h.updateKnown(f, members)
 	hw.noteDepartures(h, members)
-	halt := h.inheritedHalt()
+	var halt harm.Halt
+	if !isTakenBack {
+		halt = h.inheritedHalt()
+	}
 	halt = append(halt, harm.Find(h.sequence(w, members), harm.Window)...)
 	h.forget(halt, c.Now)
 	return halt

@@ -42,10 +42,11 @@ type NodeWright struct {
 	Warnings []status.Note
 	// PackagesHash identifies the desired packages and versions. See planner.Batches.
 	PackagesHash string
-	// Content identifies the versions and the active configuration.
-	Content string
-	// HaltedBefore is true if Content was halted when an edit replaced it. Like an invalid spec, it reaches no node.
-	HaltedBefore bool
+	// Content has the active configuration, and desired that of the spec.
+	Content, desired Content
+	// WantsHalted is true if the spec has what has halted before. HaltedBefore is also true until a configuration that has halted is
+	// no longer the active one. Like an invalid spec, it reaches no node.
+	WantsHalted, HaltedBefore bool
 	// ResetsBatches is true if the batches restart when all nodes are complete or a package version changes.
 	ResetsBatches bool
 	// Invalid is true if the spec must not reach any node. BadSelector is true if its nodeSelectors cannot be parsed.
@@ -88,7 +89,7 @@ type Source struct {
 	// Batches is the recorded batch state by compartment.
 	Batches map[string]planner.Batches
 	// Halted is the result of HaltedIn.
-	Halted []string
+	Halted []Content
 	// Uninstallable and Forbidden are copied to the NodeWright.
 	Uninstallable map[string]string
 	Forbidden     string
@@ -128,8 +129,10 @@ func Compile(s Source, previous *NodeWright) *NodeWright {
 	w.Base = buildBasePlan(nw, s.Configs.Active, w.Deleting)
 	w.validate(s.Policy)
 	w.Problems = append(w.Problems, s.Configs.Problems...)
-	w.Content = hashContent(w.Base)
-	if w.HaltedBefore = !w.Deleting && slices.Contains(s.Halted, w.Content); w.HaltedBefore {
+	w.Content = contentOf(w.Base)
+	w.desired = contentOf(buildBasePlan(nw, DesiredConfigs(nw).Active, w.Deleting))
+	w.WantsHalted = !w.Deleting && slices.ContainsFunc(s.Halted, w.desired.includes)
+	if w.HaltedBefore = w.WantsHalted || !w.Deleting && slices.ContainsFunc(s.Halted, w.Content.includes); w.HaltedBefore {
 		message := "NodeWright " + nw.Name + " has halted before with these versions and this configuration" + resumeHint(nw.Name)
 		w.Problems = append(w.Problems, status.Note{Type: status.Halted, Reason: status.NodesHarmed, Message: message})
 	}

@@ -58,17 +58,6 @@ func hashPackages(nw *nodewrightv1alpha1.NodeWright) string {
 	return hex.EncodeToString(sum[:8])
 }
 
-// hashContent identifies what a plan installs: the versions and the configuration of its packages.
-func hashContent(work fettlev1alpha1.PlannedWork) string {
-	var parts []any
-	for i := range work.Packages {
-		p := &work.Packages[i]
-		parts = append(parts, p.Name, p.Desired, p.Spec.Image, p.Spec.Version, p.Spec.ContainerSHA, p.Spec.Env, p.Config)
-	}
-	sum := sha256.Sum256(MustMarshal(parts))
-	return hex.EncodeToString(sum[:8])
-}
-
 // checkPlanSize returns an error message if a plan does not fit into a HostWork, or "".
 func checkPlanSize(work fettlev1alpha1.PlannedWork) string {
 	if size := len(MustMarshal(work)); size > maxPlanBytes {

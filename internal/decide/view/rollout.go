@@ -85,7 +85,8 @@ func (c *Cluster) limitByDefault(w *NodeWright, r *planner.Rollout, rows []Row) 
 	only.Count = new(int32(budget(c.Snapshot.Disruption, countServed(c.Nodes)).Max))
 	for i := range r.Members {
 		node := c.Nodes[r.Members[i].Node]
-		hasJustJoined := node.CreationTimestamp.After(w.Object.CreationTimestamp.Time) && c.Now.Sub(node.CreationTimestamp.Time) < nodemeta.StartupTime
+		created := w.Object.CreationTimestamp // zero in a forecast
+		hasJustJoined := !created.IsZero() && node.CreationTimestamp.After(created.Time) && c.Now.Sub(node.CreationTimestamp.Time) < nodemeta.StartupTime
 		r.Members[i].NeedsNoSlot = nodemeta.NeverServed(node) || c.NodeMeta.Tainted(node) || hasJustJoined && len(rows[i].Summary.Packages) == 0
 	}
 }

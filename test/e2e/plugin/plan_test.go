@@ -39,7 +39,7 @@ func manifestFile(t *testing.T, content string) string {
 // addGuardedPod creates the pod <app>-0 with a PodDisruptionBudget that allows no eviction.
 func (c *cluster) addGuardedPod(t *testing.T, app, node string) *corev1.Pod {
 	t.Helper()
-	labels := map[string]string{"app": app}
+	labels := map[string]string{"app": app, "pod-template-hash": "1"} // it is no job
 	budget := &policyv1.PodDisruptionBudget{
 		ObjectMeta: metav1.ObjectMeta{Namespace: "fettle-system", Name: app}, Spec: policyv1.PodDisruptionBudgetSpec{Selector: &metav1.LabelSelector{MatchLabels: labels}},
 	}

@@ -46,7 +46,7 @@ func TestDrainWaitsForVolumeDetach(t *testing.T) {
 	c.createClaim(t, "of-staying", "stays")
 	c.runPod(t, "web")
 	c.runPod(t, "stays", func(p *corev1.Pod) {
-		p.Spec.Tolerations = []corev1.Toleration{{Operator: corev1.TolerationOpExists}}
+		p.Annotations = map[string]string{corev1.MirrorPodAnnotationKey: "static"}
 		p.Spec.Volumes = []corev1.Volume{{Name: "data", VolumeSource: corev1.VolumeSource{PersistentVolumeClaim: &corev1.PersistentVolumeClaimVolumeSource{ClaimName: "of-staying"}}}}
 	})
 	data := attached("data", driver, node)
