@@ -13,7 +13,6 @@ import (
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
-	"github.com/fettle-dev/fettle/internal/decide/view"
 	"github.com/fettle-dev/fettle/test/await"
 	"github.com/fettle-dev/fettle/test/e2e/stack"
 	"github.com/fettle-dev/fettle/test/must"
@@ -51,12 +50,15 @@ func TestWhatIsRepeated(t *testing.T) {
 	retry("new", true)
 	await.For(t, "the corrected script to succeed", f.complete("typo"))
 	f.assertRanOnce(t, "one")
-	// A NodeWright is complete before the record of its halt is cleared, and a successor would inherit that halt.
+	// A NodeWright is complete before the record of its halt is cleared, and a successor would inherit that halt. Only the
+	// configuration with the typo stays halted.
 	await.For(t, "the halt to be forgotten", func(ctx context.Context) error {
 		var all corev1.ConfigMapList
 		err := f.Client.List(ctx, &all)
-		if slices.ContainsFunc(all.Items, func(c corev1.ConfigMap) bool { return c.Name == view.FailuresName("typo") && len(c.Data) > 0 }) {
-			return errors.New("the failures are still recorded")
+		for _, c := range all.Items {
+			if record := c.Data["failures.json"]; strings.Contains(record, `"batches"`) || strings.Contains(record, `"halting"`) {
+				return errors.New("the failures are still recorded: " + record)
+			}
 		}
 		return err
 	})
