@@ -13,7 +13,6 @@ import (
 
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
 	"github.com/fettle-dev/fettle/test/await"
-	"github.com/fettle-dev/fettle/test/controlplane"
 	"github.com/fettle-dev/fettle/test/fleet"
 )
 
@@ -66,16 +65,6 @@ func TestRolloutWithShippedRBAC(t *testing.T) {
 		}
 		return len(kept.Items) == 1, "not exactly one revision"
 	})
-	requests, err := w.Requests()
-	if err != nil {
-		t.Fatal(err)
-	}
-	const most = 10
-	if writes := requests.By(controllerUser).Writes().Where(func(r controlplane.Request) bool {
-		return r.Name == "a" && (r.Resource == "nodes" || r.Resource == "hostworks")
-	}); len(writes) > most {
-		t.Errorf("got %d writes for one node, want at most %d: %s", len(writes), most, writes)
-	}
 
 	t.Run("Skyhooks", func(t *testing.T) { testSkyhooks(t, w) })
 }

@@ -3,6 +3,7 @@ package scenarios
 import (
 	"encoding/json"
 	"fmt"
+	"net/http"
 	"slices"
 	"sync"
 	"testing"
@@ -20,6 +21,7 @@ import (
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/decide/status"
 	"github.com/fettle-dev/fettle/test/await"
+	"github.com/fettle-dev/fettle/test/controlplane"
 )
 
 // statusRecorder holds every observed version of the NodeWrights, in order.
@@ -213,6 +215,27 @@ func TestRevisionsAreKept(t *testing.T) {
 		var kept nodewrightv1alpha1.NodeWright
 		if err := json.Unmarshal(last.Data.Raw, &kept); err != nil || !equality.Semantic.DeepEqual(kept.Spec, nw.Spec) {
 			t.Errorf("saved revision %s does not match the spec (error: %v)", last.Data.Raw, err)
+		}
+	})
+}
+
+// Rejected writes do not count: conflicts with other writers depend on the order of goroutines.
+func TestRolloutWritesLittleForEachNode(t *testing.T) {
+	t.Parallel()
+	simulateAllTimers(t, func(t *testing.T, f *fixture) {
+		f.createNodes(t, 1)
+		f.startController(t)
+		f.settle()
+		mark := f.mark()
+		f.create(t, nodeWright("loud", withInterrupt))
+		f.awaitStatus(t, "loud", nodewrightv1alpha1.StatusComplete, "1/1")
+		f.settle()
+		writes := f.writesSince(mark).Where(func(r controlplane.Request) bool {
+			return r.Name == "n0" && (r.Resource == "nodes" || r.Resource == "hostworks") && r.Code < http.StatusBadRequest
+		})
+		const most = 8
+		if len(writes) == 0 || len(writes) > most {
+			t.Errorf("got %d writes for one node, want 1 to %d:\n%s", len(writes), most, writes)
 		}
 	})
 }
