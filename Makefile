@@ -210,9 +210,9 @@ UNOPTIMIZED := -gcflags='k8s.io/...=-dwarf=false -N -l'
 download = go run ./test/cmd/conda $(1)=$$(awk '$$1 == "$(3)" { print substr($$2, 2) }' $(2)/go.mod) $@
 bin/tools/controller-gen: tools/go.mod tools/go.sum
 	go build -C tools -ldflags='-s -w' $(UNOPTIMIZED) -o ../bin/tools/ sigs.k8s.io/controller-tools/cmd/controller-gen
+# conda-forge's golangci-lint is built with an older Go, and rejects this module.
 bin/tools/golangci-lint: tools/go.mod tools/go.sum
-	$(call download,golangci-lint,tools,github.com/golangci/golangci-lint/v2) || \
-		go build -C tools -ldflags='-s -w' -o ../bin/tools/ github.com/golangci/golangci-lint/v2/cmd/golangci-lint
+	go build -C tools -ldflags='-s -w' -o ../bin/tools/ github.com/golangci/golangci-lint/v2/cmd/golangci-lint
 bin/tools/gotestsum: tools/go.mod tools/go.sum
 	go build -C tools -ldflags='-s -w' -o ../bin/tools/ gotest.tools/gotestsum
 bin/tools/helm: tools/helm/go.mod tools/helm/go.sum

@@ -20,7 +20,7 @@ func events(t *testing.T, level, functions string) string {
 		}
 		return path
 	}
-	write("go.mod", "module example.com/"+level+"\ngo 1.26\n")
+	write("go.mod", "module example.com/"+level+"\ngo 1.27\n")
 	write("a_test.go", "package a\nimport \"testing\"\nvar _ testing.T\n"+functions)
 	cmd := exec.CommandContext(t.Context(), "go", "test", "-json", "-vet=off", ".")
 	cmd.Dir = dir

@@ -1,10 +1,12 @@
 # Reads the help of all commands of one program, and prints each flag that several of them have only once, at the end.
 # If a flag has several descriptions, only the most frequent one is shared.
-/^ +-h, --help / || /^Use ".*" for / { next }
+/^ +-h, --help[[ ]/ || /^Use ".*" for / { next }
 { lines[++count] = $0 }
 /^$/ || /^```/ { inFlags = 0 }
 inFlags && /^  (-.,|   ) --/ {
-	name = names[count] = $1 ~ /,$/ ? $2 : $1
+	name = $1 ~ /,$/ ? $2 : $1
+	sub(/\[.*/, "", name)
+	names[count] = name
 	$1 = $1
 	texts[count] = $0
 	if (++uses[$0] > 1 && uses[$0] > uses[shared[name]]) shared[name] = $0

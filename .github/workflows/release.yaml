@@ -11,7 +11,7 @@ jobs:
     needs: test
     runs-on: ubuntu-24.04
     # A newer distribution can raise the glibc version that nvmlprobe needs.
-    container: golang:1.26-bookworm
+    container: golang:1.27-bookworm
     timeout-minutes: 90
     permissions:
       contents: write

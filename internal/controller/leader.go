@@ -8,10 +8,10 @@ import (
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/client-go/rest"
-	"k8s.io/client-go/tools/events"
 	"k8s.io/client-go/tools/leaderelection/resourcelock"
 	"k8s.io/client-go/tools/record"
 	"sigs.k8s.io/controller-runtime/pkg/leaderelection"
+	"sigs.k8s.io/controller-runtime/pkg/recorder"
 )
 
 // leadership tracks whether this replica is certainly the leader. A process that was paused can act as leader long
@@ -108,4 +108,4 @@ type noEvents struct{}
 func (noEvents) GetEventRecorderFor(string) record.EventRecorder { return nil }
 
 // GetEventRecorder implements recorder.Provider.
-func (noEvents) GetEventRecorder(string) events.EventRecorder { return nil }
+func (noEvents) GetEventRecorder(string) recorder.EventRecorder { return nil }

@@ -22,8 +22,9 @@ func isInterruption(err error) bool {
 	return cacheWasFilling || errors.Is(err, context.Canceled)
 }
 
-// electionLog returns the logger for client-go's leader election, in which all replicas but one lose the race for a write.
-func electionLog(log logr.Logger) logr.Logger {
+// managerLog returns the logger for the manager, which passes it on to the leader election. There, all replicas but one lose the
+// race for a write. A lost race is no error in the other loops either, which retry.
+func managerLog(log logr.Logger) logr.Logger {
 	return demoteErrors(log, func(err error) bool { return apierrors.IsConflict(err) || apierrors.IsAlreadyExists(err) })
 }
 

@@ -104,7 +104,7 @@ func runOnce(ctx context.Context, cfg *rest.Config, o Options, sockets ports, st
 	if err := sockets.serveProbes(mgr, s.probes()); err != nil {
 		return fmt.Errorf("set up the controller: %w", err)
 	}
-	err = mgr.Start(logr.NewContext(ctx, electionLog(o.Log.WithName("client"))))
+	err = mgr.Start(ctx)
 	switch {
 	case err == nil || errors.Is(err, context.Canceled):
 		return nil
@@ -133,7 +133,7 @@ func newManager(cfg *rest.Config, o Options, stepDown func(), restored restoreDe
 	options := manager.Options{
 		Scheme:                        scheme,
 		MapperProvider:                func(*rest.Config, *http.Client) (apimeta.RESTMapper, error) { return newRESTMapper(), nil },
-		Logger:                        o.Log,
+		Logger:                        managerLog(o.Log),
 		BaseContext:                   func() context.Context { return baseContext(o) },
 		Cache:                         cacheOptions(decodeErrorLogger{api: live, log: o.Log.WithName("cache")}.watchFailed),
 		LeaderElection:                o.LeaderElect,

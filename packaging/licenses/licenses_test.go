@@ -63,7 +63,7 @@ func TestNoticeOfACHeader(t *testing.T) {
 
 func TestOnlyLinkedModulesNeedALicense(t *testing.T) {
 	t.Chdir(tree(t, map[string]string{
-		"go.mod": "module example.test/main\ngo 1.26\nrequire (\nexample.test/a v1.0.0\nexample.test/b v1.0.0\ngolang.org/x/sys v0.1.0\n)\n" +
+		"go.mod": "module example.test/main\ngo 1.27\nrequire (\nexample.test/a v1.0.0\nexample.test/b v1.0.0\ngolang.org/x/sys v0.1.0\n)\n" +
 			"replace (\nexample.test/a => ./a\nexample.test/b => ./b\ngolang.org/x/sys => ./sys\n)\n",
 		"LICENSE":         "own terms",
 		"main.go":         "package main\nfunc main() {}",

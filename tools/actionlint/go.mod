@@ -1,7 +1,7 @@
 // actionlint is in a separate module, so that it does not change the libraries of the other tools.
 module github.com/fettle-dev/fettle/tools/actionlint
 
-go 1.26.0
+go 1.27.0
 
 tool github.com/rhysd/actionlint/cmd/actionlint
 

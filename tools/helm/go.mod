@@ -1,7 +1,7 @@
 // Helm is in a separate module so that its Kubernetes libraries do not depend on those of controller-gen.
 module github.com/fettle-dev/fettle/tools/helm
 
-go 1.26.0
+go 1.27.0
 
 tool helm.sh/helm/v4/cmd/helm
 

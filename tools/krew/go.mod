@@ -1,7 +1,7 @@
 // krew is in a separate module, because it needs old versions of the Kubernetes libraries. Only tests use it.
 module github.com/fettle-dev/fettle/tools/krew
 
-go 1.26.4
+go 1.27.0
 
 tool sigs.k8s.io/krew/cmd/krew
 

@@ -54,7 +54,7 @@ func (d device) roundTrip(request open.Request) ([]byte, error) {
 func send(fd uintptr, request open.Request) error {
 	address := open.IPMI_SYSTEM_INTERFACE_ADDR{AddrType: open.IPMI_SYSTEM_INTERFACE_ADDR_TYPE, Channel: open.IPMI_BMC_CHANNEL, LUN: request.LUN}
 	return ioctl(fd, open.IPMICTL_SEND_COMMAND, unsafe.Pointer(&open.IPMI_REQ{
-		Addr: unsafe.Pointer(&address), AddrLen: int(unsafe.Sizeof(address)),
+		Addr: unsafe.Pointer(&address), AddrLen: uint32(unsafe.Sizeof(address)),
 		Msg: open.IPMI_MSG{NetFn: request.NetFn, Cmd: request.Cmd, Data: unsafe.SliceData(request.Data), DataLen: uint16(len(request.Data))},
 	}))
 }
@@ -68,7 +68,7 @@ func receive(fd uintptr) ([]byte, error) {
 	var address open.IPMI_ADDR
 	data := make([]byte, maxMessage)
 	message := open.IPMI_RECV{
-		Addr: unsafe.Pointer(&address), AddrLen: int(unsafe.Sizeof(address)),
+		Addr: unsafe.Pointer(&address), AddrLen: uint32(unsafe.Sizeof(address)),
 		Msg: open.IPMI_MSG{Data: &data[0], DataLen: maxMessage},
 	}
 	err := ioctl(fd, open.IPMICTL_RECEIVE_MSG_TRUNC, unsafe.Pointer(&message))

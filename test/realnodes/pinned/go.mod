@@ -1,6 +1,6 @@
 module github.com/fettle-dev/fettle/test/realnodes/pinned
 
-go 1.26.0
+go 1.27.0
 
 require github.com/NVIDIA/k8s-device-plugin v0.20.2
 

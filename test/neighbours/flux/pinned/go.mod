@@ -1,6 +1,6 @@
 module github.com/fettle-dev/fettle/test/neighbours/flux/pinned
 
-go 1.26.0
+go 1.27.0
 
 tool github.com/fluxcd/helm-controller
 

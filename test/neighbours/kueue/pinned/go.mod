@@ -1,6 +1,6 @@
 module github.com/fettle-dev/fettle/test/neighbours/kueue/pinned
 
-go 1.26.0
+go 1.27.0
 
 require k8s.io/kubernetes v1.36.3 // indirect
 
