@@ -177,7 +177,7 @@ func fakeHost(t *testing.T) string {
 	programs.TrackSources(t)
 	dir := t.TempDir()
 	err := errors.Join(os.WriteFile(dir+"/dcgmi", []byte(dcgmi), 0o700), os.WriteFile(dir+"/nv-hostengine", []byte(hostEngine), 0o700))
-	for _, tool := range strings.Fields("cat dirname find flock grep head jq mkdir mv rm sed sh sleep tail timeout") {
+	for tool := range strings.FieldsSeq("cat dirname find flock grep head jq mkdir mv rm sed sh sleep tail timeout") {
 		at, missing := exec.LookPath(tool)
 		err = errors.Join(err, missing, os.Symlink(at, filepath.Join(dir, tool)))
 	}

@@ -38,7 +38,7 @@ func (s *scenario) bootID() string { return fmt.Sprintf("boot-%d", s.boot) }
 
 func (s *scenario) play(script string) (states string) {
 	var all []string
-	for _, step := range strings.Fields(script) {
+	for step := range strings.FieldsSeq(script) {
 		s.applyStep(step)
 		all = append(all, s.states())
 	}

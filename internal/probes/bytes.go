@@ -3,6 +3,7 @@ package probes
 import (
 	"errors"
 	"math"
+	"slices"
 	"strconv"
 	"strings"
 )
@@ -39,8 +40,8 @@ func (Bytes) Allowed() string {
 
 // String formats the size with the largest unit that divides it evenly.
 func (b Bytes) String() string {
-	for i := len(units) - 1; i >= 0; i-- {
-		if u := units[i]; b != 0 && uint64(b)%u.bytes == 0 {
+	for _, u := range slices.Backward(units) {
+		if b != 0 && uint64(b)%u.bytes == 0 {
 			return strconv.FormatUint(uint64(b)/u.bytes, 10) + u.suffix
 		}
 	}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -86,10 +87,8 @@ func TestReplaceSurvivesPowerFailure(t *testing.T) {
 			}
 			got = string(content)
 		}
-		for _, allowed := range want[marks] {
-			if got == allowed {
-				return
-			}
+		if slices.Contains(want[marks], got) {
+			return
 		}
 		t.Errorf("after %d marks: got %q", marks, got)
 	})

@@ -44,7 +44,7 @@ func (c *ControlPlane) Apply(ctx context.Context, paths ...string) error {
 	if err != nil {
 		return err
 	}
-	for _, object := range strings.Fields(out) {
+	for object := range strings.FieldsSeq(out) {
 		if name, isCRD := strings.CutPrefix(object, "customresourcedefinition.apiextensions.k8s.io/"); isCRD {
 			if err := c.AwaitCRD(ctx, name); err != nil {
 				return err

@@ -19,7 +19,6 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 	corev1apply "k8s.io/client-go/applyconfigurations/core/v1"
-	"k8s.io/utils/ptr"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/agent/kubeclient"
@@ -217,8 +216,8 @@ func (a *agent) renew(ctx context.Context) error {
 func (a *agent) renewed(lease *coordinationv1.Lease) *coordinationv1.Lease {
 	next := lease.DeepCopy()
 	next.Spec.HolderIdentity = &a.id
-	next.Spec.LeaseDurationSeconds = ptr.To(max(1, int32((4 * a.fleet.opts.LeaseInterval).Seconds())))
-	next.Spec.RenewTime = ptr.To(metav1.NewMicroTime(a.fleet.opts.LeaseClock()))
+	next.Spec.LeaseDurationSeconds = new(max(1, int32((4 * a.fleet.opts.LeaseInterval).Seconds())))
+	next.Spec.RenewTime = new(metav1.NewMicroTime(a.fleet.opts.LeaseClock()))
 	return next
 }
 

@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"runtime"
 	"time"
 
@@ -117,9 +118,7 @@ func (k *fakeKubelet) register(ctx context.Context, bootID string) error {
 		}},
 		Spec: corev1.NodeSpec{Taints: k.opts.Taints},
 	}
-	for key, value := range k.opts.Labels {
-		node.Labels[key] = value
-	}
+	maps.Copy(node.Labels, k.opts.Labels)
 	k.setStatus(node, bootID)
 	_, err := k.clients.CoreV1().Nodes().Create(ctx, node, metav1.CreateOptions{})
 	if apierrors.IsAlreadyExists(err) {

@@ -20,7 +20,7 @@ func childrenOf(pid int) ([]int, error) {
 		if err != nil {
 			continue // the thread has exited
 		}
-		for _, field := range strings.Fields(string(text)) {
+		for field := range strings.FieldsSeq(string(text)) {
 			child, err := strconv.Atoi(field)
 			if err != nil {
 				return nil, fmt.Errorf("list children: %s: %w", path, err)

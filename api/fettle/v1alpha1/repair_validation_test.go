@@ -2,6 +2,7 @@ package v1alpha1_test
 
 import (
 	"fmt"
+	"maps"
 	"strings"
 	"testing"
 
@@ -35,9 +36,7 @@ func checkCreates(t *testing.T, c client.Client, kind, spec string, cases []sche
 	t.Helper()
 	for _, tc := range cases {
 		object := objectOf(t, kind, spec)
-		for field, value := range objectOf(t, kind, tc.patch).Object["spec"].(map[string]any) {
-			object.Object["spec"].(map[string]any)[field] = value
-		}
+		maps.Copy(object.Object["spec"].(map[string]any), objectOf(t, kind, tc.patch).Object["spec"].(map[string]any))
 		tc.check(t, c.Create(t.Context(), object, client.DryRunAll))
 	}
 }

@@ -74,10 +74,8 @@ type ConditionType string
 // UnmarshalText rejects types that belong to other components or that the API server would not accept.
 func (t *ConditionType) UnmarshalText(text []byte) error {
 	name := string(text)
-	for _, reserved := range kubeletTypes {
-		if name == reserved {
-			return errors.New("is reserved for the kubelet")
-		}
+	if slices.Contains(kubeletTypes, name) {
+		return errors.New("is reserved for the kubelet")
 	}
 	domain, _, found := strings.Cut(name, "/")
 	switch {

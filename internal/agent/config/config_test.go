@@ -140,8 +140,7 @@ checks:
   spaceDegradedBytes: lots
 `)
 	_, err := config.LoadFile(path, builtIn)
-	var errs strictyaml.Errors
-	if !errors.As(err, &errs) {
+	if _, ok := errors.AsType[strictyaml.Errors](err); !ok {
 		t.Fatalf("%v", err)
 	}
 	want := []string{
@@ -290,8 +289,7 @@ func TestEveryKeyHasDocTag(t *testing.T) {
 	}
 	for len(structs) > 0 {
 		kind := reflect.TypeOf(structs[0])
-		for i := range kind.NumField() {
-			field := kind.Field(i)
+		for field := range kind.Fields() {
 			if field.Tag.Get("key") == "" {
 				continue
 			}
@@ -398,7 +396,7 @@ func FuzzParse(f *testing.F) {
 	f.Fuzz(func(t *testing.T, content []byte) {
 		c, err := config.Parse("f.yaml", content, kinds)
 		if err != nil {
-			for _, line := range strings.Split(err.Error(), "\n") {
+			for line := range strings.SplitSeq(err.Error(), "\n") {
 				if !strings.HasPrefix(line, "f.yaml") {
 					t.Errorf("error has no location: %q", line)
 				}

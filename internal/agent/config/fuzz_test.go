@@ -18,7 +18,7 @@ func FuzzPrint(f *testing.F) {
 	f.Fuzz(func(t *testing.T, content []byte) {
 		c, err := Parse("f.yaml", content, testKinds)
 		if err != nil {
-			for _, line := range strings.Split(err.Error(), "\n") {
+			for line := range strings.SplitSeq(err.Error(), "\n") {
 				if !strings.HasPrefix(line, "f.yaml") {
 					t.Errorf("error has no location: %q", line)
 				}

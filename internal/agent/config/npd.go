@@ -2,6 +2,7 @@ package config
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 
 	"go.yaml.in/yaml/v3"
@@ -45,9 +46,7 @@ func readNPD(file string, taken []npd.Check) ([]npd.Check, error) {
 
 func (e *checkMerger) mergeTranslated(check npd.Check, path string) {
 	settings := map[string]any{"name": check.Name, "kind": check.Kind}
-	for key, value := range check.Settings {
-		settings[key] = value
-	}
+	maps.Copy(settings, check.Settings)
 	var entry yaml.Node
 	if err := entry.Encode(settings); err != nil {
 		e.AddErrorFrom(path, err.Error(), "")

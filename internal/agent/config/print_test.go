@@ -199,7 +199,7 @@ func TestDocsNameEveryKeyVariableAndFlag(t *testing.T) {
 }
 
 func rowOf(page, begin, has string) string {
-	for _, line := range strings.Split(page, "\n") {
+	for line := range strings.SplitSeq(page, "\n") {
 		if strings.HasPrefix(line, begin) && strings.Contains(line, has) {
 			return line
 		}

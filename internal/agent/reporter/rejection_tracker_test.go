@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -157,10 +158,8 @@ func runWithFakeHeartbeat(t *testing.T, s *faultyServer, hostExists bool) *Repor
 // failSteps returns a fault function that fails the given steps with err, including their dry runs.
 func failSteps(err error, steps ...Step) func(Step, bool) error {
 	return func(step Step, _ bool) error {
-		for _, s := range steps {
-			if s == step {
-				return err
-			}
+		if slices.Contains(steps, step) {
+			return err
 		}
 		return nil
 	}

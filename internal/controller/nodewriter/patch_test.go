@@ -26,8 +26,6 @@ func nodeWith(annotations map[string]string, taints ...corev1.Taint) *corev1.Nod
 	}
 }
 
-func value(s string) *string { return &s }
-
 func labelled(node *corev1.Node, labels map[string]string) *corev1.Node {
 	node.Labels = labels
 	return node
@@ -51,13 +49,13 @@ func TestBuildPatch(t *testing.T) {
 		{
 			name: "first taint and first annotation of a bare node",
 			read: nodeWith(nil),
-			do:   Change{Taints: []corev1.Taint{ours}, TaintsChanged: true, Annotations: map[string]*string{"fettle.dev/taints": value("x")}},
+			do:   Change{Taints: []corev1.Taint{ours}, TaintsChanged: true, Annotations: map[string]*string{"fettle.dev/taints": new("x")}},
 			want: nodeWith(map[string]string{"fettle.dev/taints": "x"}, ours),
 		},
 		{
 			name: "adding a taint next to a foreign one",
 			read: nodeWith(map[string]string{"a": "b"}, foreign),
-			do:   Change{Taints: []corev1.Taint{foreign, ours}, TaintsChanged: true, Annotations: map[string]*string{"fettle.dev/taints": value("x")}},
+			do:   Change{Taints: []corev1.Taint{foreign, ours}, TaintsChanged: true, Annotations: map[string]*string{"fettle.dev/taints": new("x")}},
 			want: nodeWith(map[string]string{"a": "b", "fettle.dev/taints": "x"}, foreign, ours),
 		},
 		{
@@ -69,13 +67,13 @@ func TestBuildPatch(t *testing.T) {
 		{
 			name: "a key with a slash and a tilde",
 			read: nodeWith(map[string]string{"a": "b"}),
-			do:   Change{Annotations: map[string]*string{marker: value("1"), "a~b": value("2")}},
+			do:   Change{Annotations: map[string]*string{marker: new("1"), "a~b": new("2")}},
 			want: nodeWith(map[string]string{"a": "b", marker: "1", "a~b": "2"}),
 		},
 		{
 			name: "an annotation is overwritten",
 			read: nodeWith(map[string]string{"fettle.dev/taints": "x"}),
-			do:   Change{Annotations: map[string]*string{"fettle.dev/taints": value("y")}},
+			do:   Change{Annotations: map[string]*string{"fettle.dev/taints": new("y")}},
 			want: nodeWith(map[string]string{"fettle.dev/taints": "y"}),
 		},
 		{
@@ -112,13 +110,13 @@ func TestBuildPatch(t *testing.T) {
 			name: "a concurrent first annotation is not overwritten",
 			read: nodeWith(nil),
 			is:   nodeWith(map[string]string{"a": "b"}),
-			do:   Change{Annotations: map[string]*string{"fettle.dev/taints": value("x")}},
+			do:   Change{Annotations: map[string]*string{"fettle.dev/taints": new("x")}},
 		},
 		{
 			name: "all annotations were removed concurrently",
 			read: nodeWith(map[string]string{"a": "b"}),
 			is:   nodeWith(nil),
-			do:   Change{Annotations: map[string]*string{"fettle.dev/taints": value("x")}},
+			do:   Change{Annotations: map[string]*string{"fettle.dev/taints": new("x")}},
 		},
 		{
 			name: "the record was changed concurrently",
@@ -130,7 +128,7 @@ func TestBuildPatch(t *testing.T) {
 			name: "a concurrent change of a foreign annotation is ignored",
 			read: nodeWith(map[string]string{"a": "b"}),
 			is:   nodeWith(map[string]string{"a": "c"}),
-			do:   Change{Taints: []corev1.Taint{ours}, TaintsChanged: true, Annotations: map[string]*string{"fettle.dev/taints": value("x")}},
+			do:   Change{Taints: []corev1.Taint{ours}, TaintsChanged: true, Annotations: map[string]*string{"fettle.dev/taints": new("x")}},
 			want: nodeWith(map[string]string{"a": "c", "fettle.dev/taints": "x"}, ours),
 		},
 		{
@@ -143,14 +141,14 @@ func TestBuildPatch(t *testing.T) {
 			name: "foreign annotations trimmed from the cache are preserved",
 			read: trimmed(nodeWith(map[string]string{"a": "b"})),
 			is:   nodeWith(map[string]string{"a": "b"}),
-			do:   Change{Annotations: map[string]*string{"fettle.dev/taints": value("x")}},
+			do:   Change{Annotations: map[string]*string{"fettle.dev/taints": new("x")}},
 			want: nodeWith(map[string]string{"a": "b", "fettle.dev/taints": "x"}),
 		},
 		{
 			name: "cordon, record, label and taint in one patch",
 			read: labelled(nodeWith(nil), map[string]string{"pool": "a"}),
-			do: Change{Taints: []corev1.Taint{ours}, TaintsChanged: true, Annotations: map[string]*string{"fettle.dev/cordoned": value("true")},
-				Labels: map[string]*string{"nodewright.nvidia.com/status_a": value("in_progress")}, Unschedulable: new(true)},
+			do: Change{Taints: []corev1.Taint{ours}, TaintsChanged: true, Annotations: map[string]*string{"fettle.dev/cordoned": new("true")},
+				Labels: map[string]*string{"nodewright.nvidia.com/status_a": new("in_progress")}, Unschedulable: new(true)},
 			want: cordoned(labelled(nodeWith(map[string]string{"fettle.dev/cordoned": "true"}, ours),
 				map[string]string{"pool": "a", "nodewright.nvidia.com/status_a": "in_progress"})),
 		},
@@ -163,7 +161,7 @@ func TestBuildPatch(t *testing.T) {
 		{
 			name: "the first label of a bare node",
 			read: nodeWith(nil),
-			do:   Change{Labels: map[string]*string{"x": value("y"), "z": nil}},
+			do:   Change{Labels: map[string]*string{"x": new("y"), "z": nil}},
 			want: labelled(nodeWith(nil), map[string]string{"x": "y"}),
 		},
 		{
@@ -182,7 +180,7 @@ func TestBuildPatch(t *testing.T) {
 			name: "a concurrent cordon is not claimed",
 			read: nodeWith(nil),
 			is:   cordoned(nodeWith(nil)),
-			do:   Change{Annotations: map[string]*string{"fettle.dev/cordoned": value("true")}, Unschedulable: new(true)},
+			do:   Change{Annotations: map[string]*string{"fettle.dev/cordoned": new("true")}, Unschedulable: new(true)},
 		},
 		{
 			name: "the node was uncordoned concurrently",
@@ -200,7 +198,7 @@ func TestBuildPatch(t *testing.T) {
 			name: "a concurrent cordon does not affect a label change",
 			read: labelled(nodeWith(nil), map[string]string{"x": "y"}),
 			is:   cordoned(labelled(nodeWith(nil), map[string]string{"x": "y", "z": "z"})),
-			do:   Change{Labels: map[string]*string{"x": value("w")}},
+			do:   Change{Labels: map[string]*string{"x": new("w")}},
 			want: cordoned(labelled(nodeWith(nil), map[string]string{"x": "w", "z": "z"})),
 		},
 		{

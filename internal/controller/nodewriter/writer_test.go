@@ -26,7 +26,7 @@ func taint(calls *int) func(*corev1.Node) Change {
 				return Change{}
 			}
 		}
-		return Change{Taints: append(n.DeepCopy().Spec.Taints, ours), TaintsChanged: true, Annotations: map[string]*string{"fettle.dev/taints": value("x")}}
+		return Change{Taints: append(n.DeepCopy().Spec.Taints, ours), TaintsChanged: true, Annotations: map[string]*string{"fettle.dev/taints": new("x")}}
 	}
 }
 
@@ -265,9 +265,9 @@ func TestWriter(t *testing.T) {
 		written, err := w.Write(t.Context(), read, func(n *corev1.Node) Change {
 			calls++
 			if n.Spec.Unschedulable {
-				return Change{Labels: map[string]*string{"nodewright.nvidia.com/status_a": value("in_progress")}, Annotations: map[string]*string{"fettle.dev/cordoned": value("others")}}
+				return Change{Labels: map[string]*string{"nodewright.nvidia.com/status_a": new("in_progress")}, Annotations: map[string]*string{"fettle.dev/cordoned": new("others")}}
 			}
-			return Change{Unschedulable: new(true), Annotations: map[string]*string{"fettle.dev/cordoned": value("true")}}
+			return Change{Unschedulable: new(true), Annotations: map[string]*string{"fettle.dev/cordoned": new("true")}}
 		})
 		if err != nil || calls != 2 {
 			t.Fatalf("decide was called %d times with error %v, want 2 and nil", calls, err)

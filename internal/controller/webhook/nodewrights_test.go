@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"slices"
 	"strings"
 	"testing"
 
@@ -32,10 +33,8 @@ func (c cluster) Get(_ context.Context, key client.ObjectKey, _ client.Object, _
 	if c.err != nil {
 		return c.err
 	}
-	for _, name := range c.policies {
-		if name == key.Name {
-			return nil
-		}
+	if slices.Contains(c.policies, key.Name) {
+		return nil
 	}
 	return apierrors.NewNotFound(schema.GroupResource{Resource: "deploymentpolicies"}, key.Name)
 }

@@ -2,6 +2,7 @@ package status
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -157,9 +158,7 @@ func batchState(b planner.Batches, counts *CompartmentCounts) *nodewrightv1alpha
 // Record writes batch states into a status. Other compartments are unchanged.
 func Record(s *nodewrightv1alpha1.NodeWrightStatus, batches map[string]planner.Batches) {
 	statuses := make(map[string]nodewrightv1alpha1.CompartmentStatus, len(s.CompartmentStatuses)+len(batches))
-	for name, c := range s.CompartmentStatuses {
-		statuses[name] = c
-	}
+	maps.Copy(statuses, s.CompartmentStatuses)
 	for name, b := range batches {
 		c := statuses[name]
 		counts := &CompartmentCounts{}

@@ -239,8 +239,7 @@ func relative(p string) string {
 // pathError returns err as an *fs.PathError with the requested host path and a familiar operation name.
 func pathError(p string, err error) error {
 	failed := &fs.PathError{Op: "open", Path: p, Err: err}
-	var at *fs.PathError
-	if errors.As(err, &at) {
+	if at, ok := errors.AsType[*fs.PathError](err); ok {
 		failed.Op, failed.Err = at.Op, at.Err
 	}
 	if plain, found := opNames[failed.Op]; found {

@@ -197,7 +197,7 @@ func childrenOf(parent int) []int {
 			}
 			continue // the thread exited
 		}
-		for _, word := range bytes.Fields(list) {
+		for word := range bytes.FieldsSeq(list) {
 			if pid, err := strconv.Atoi(string(word)); err == nil {
 				found = append(found, pid)
 			}

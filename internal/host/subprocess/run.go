@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io"
 	"path"
+	"slices"
 	"strings"
 	"sync"
 	"syscall"
@@ -73,9 +74,9 @@ func (s Spec) environment() []string {
 	env := []string{} // nil would select the environment of this process
 	seen := map[string]bool{}
 	for _, list := range lists {
-		for i := len(list) - 1; i >= 0; i-- {
-			if name, _, _ := strings.Cut(list[i], "="); !seen[name] {
-				seen[name], env = true, append(env, list[i])
+		for _, entry := range slices.Backward(list) {
+			if name, _, _ := strings.Cut(entry, "="); !seen[name] {
+				seen[name], env = true, append(env, entry)
 			}
 		}
 	}

@@ -27,8 +27,7 @@ var errStartJobFailed = errors.New("start job failed")
 // Rejected reports whether an error from Launch is a response from systemd. After any other error, it is unknown
 // whether the service is running.
 func Rejected(err error) bool {
-	var reply godbus.Error
-	if errors.As(err, &reply) {
+	if reply, ok := errors.AsType[godbus.Error](err); ok {
 		return !slices.Contains(noReplyErrors, reply.Name)
 	}
 	return errors.Is(err, errStartJobFailed)

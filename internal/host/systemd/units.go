@@ -126,8 +126,7 @@ func (b *Bus) Property(ctx context.Context, unit, of, property string) (any, err
 
 // handleCallError wraps the error of a call. It drops the connection unless the error is a reply from the peer.
 func (b *Bus) handleCallError(conn *dbus.Conn, action string, err error) error {
-	var reply godbus.Error
-	if !errors.As(err, &reply) {
+	if _, ok := errors.AsType[godbus.Error](err); !ok {
 		b.dropConnection(conn)
 	}
 	return wrapCallError(action, err)

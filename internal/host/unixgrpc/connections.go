@@ -135,8 +135,7 @@ func (c *sharedConn) dialError() error {
 	if failed == nil {
 		return nil
 	}
-	var errno syscall.Errno
-	if errors.As(*failed, &errno) {
+	if errno, ok := errors.AsType[syscall.Errno](*failed); ok {
 		return errno
 	}
 	return *failed

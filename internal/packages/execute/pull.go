@@ -43,9 +43,8 @@ func (s *execution) pullWithRetry(ctx context.Context) (release func(), err erro
 			s.clearPullNote()
 			return release, nil
 		}
-		var f *image.Failure
 		var retryAfter time.Duration
-		if errors.As(err, &f) {
+		if f, ok := errors.AsType[*image.Failure](err); ok {
 			if f.CausedByImage() {
 				return func() {}, f
 			}
@@ -153,8 +152,7 @@ func (s *execution) findImage(ctx context.Context, ref image.Reference, planned 
 		return found, nil
 	}
 	found, err := s.Registry.Find(ctx, ref)
-	var f *image.Failure
-	if errors.As(err, &f) {
+	if f, ok := errors.AsType[*image.Failure](err); ok {
 		f.Err = fmt.Errorf("%w; not in the plan's image file either: %w", f.Err, missing)
 	}
 	return found, err

@@ -2,6 +2,7 @@ package image_test
 
 import (
 	"errors"
+	"maps"
 	"net/http"
 	"strings"
 	"sync/atomic"
@@ -34,9 +35,7 @@ func newBusyRegistry(t *testing.T, status int, header http.Header) *busyRegistry
 				next.ServeHTTP(w, r)
 				return
 			}
-			for key, values := range header {
-				w.Header()[key] = values
-			}
+			maps.Copy(w.Header(), header)
 			w.WriteHeader(status)
 		})
 	})

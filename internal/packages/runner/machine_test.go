@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -217,9 +218,7 @@ func work(file string, p stages.Package, configMap map[string]string) execute.Wo
 		p.Version = "1.1.1"
 	}
 	p.Config = map[string]string{}
-	for key, value := range configMap {
-		p.Config[key] = value
-	}
+	maps.Copy(p.Config, configMap)
 	return execute.Work{
 		NodeWright: "gpu", UID: "f5a1d42e-74e5-4606-8bbc-b504fbe0074d", Generation: 1, Admission: "first",
 		Plan:     stages.Plan{Packages: []stages.Package{p}, Admitted: true, Drained: true, Limits: stages.Limits{Retries: 1}},

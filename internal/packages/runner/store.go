@@ -94,9 +94,7 @@ func (m *stateStore) update(nodeWright string, change func(nodeWrightState) node
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	next := make(map[string]nodeWrightState, len(m.states)+1)
-	for name, k := range m.states {
-		next[name] = k
-	}
+	maps.Copy(next, m.states)
 	next[nodeWright] = change(next[nodeWright].clone()).withTransitionTimes(m.states[nodeWright], time.Now())
 	if err := statefile.Write(m.path, stateFormat, next); err != nil {
 		return err
@@ -107,12 +105,8 @@ func (m *stateStore) update(nodeWright string, change func(nodeWrightState) node
 
 func (k nodeWrightState) clone() nodeWrightState {
 	attempts, notes := make(map[string]execute.Attempt, len(k.Attempts)), make(map[string]execute.Note, len(k.Notes))
-	for name, a := range k.Attempts {
-		attempts[name] = a
-	}
-	for name, n := range k.Notes {
-		notes[name] = n
-	}
+	maps.Copy(attempts, k.Attempts)
+	maps.Copy(notes, k.Notes)
 	k.Attempts = attempts
 	k.Notes = notes
 	k.Copies = maps.Clone(k.Copies)

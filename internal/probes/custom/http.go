@@ -215,8 +215,7 @@ func (p httpProbe) checkRedirect(next *http.Request, via []*http.Request) error 
 
 func classifyHTTPError(target string, err error) health.Result {
 	var certificate *tls.CertificateVerificationError
-	var urlErr *url.Error
-	if errors.As(err, &urlErr) {
+	if urlErr, ok := errors.AsType[*url.Error](err); ok {
 		err = urlErr.Err // drop the URL, whose query may be secret
 	}
 	switch {

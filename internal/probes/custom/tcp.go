@@ -89,8 +89,7 @@ func describeNetError(err error) string {
 	case errors.As(err, &dns):
 		return "resolve host: " + dns.Err
 	case errors.As(err, &op):
-		var call *os.SyscallError
-		if errors.As(op.Err, &call) {
+		if call, ok := errors.AsType[*os.SyscallError](op.Err); ok {
 			return call.Err.Error()
 		}
 		return op.Err.Error()

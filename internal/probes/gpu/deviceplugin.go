@@ -174,8 +174,7 @@ func (p devicePluginProbe) deadSockets(ctx context.Context, sockets []string) ([
 // unwrapErrno strips the net package's wrapping, which contains the path in the agent's file system instead of the
 // host's.
 func unwrapErrno(err error) error {
-	var errno syscall.Errno
-	if errors.As(err, &errno) {
+	if errno, ok := errors.AsType[syscall.Errno](err); ok {
 		return errno
 	}
 	return err

@@ -19,8 +19,7 @@ func validateAddresses(list []string, key string, report func(what, allowed stri
 
 // unwrapPathError returns the cause of an *fs.PathError, or err itself.
 func unwrapPathError(err error) error {
-	var at *fs.PathError
-	if errors.As(err, &at) {
+	if at, ok := errors.AsType[*fs.PathError](err); ok {
 		return at.Err
 	}
 	return err

@@ -130,8 +130,7 @@ func cause(err error) error {
 }
 
 func pathError(err error) *fs.PathError {
-	var at *fs.PathError
-	if errors.As(err, &at) {
+	if at, ok := errors.AsType[*fs.PathError](err); ok {
 		return at
 	}
 	return nil

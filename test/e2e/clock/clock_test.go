@@ -193,7 +193,7 @@ func (a *agent) hasConditions(want string) func(context.Context) error {
 			return err
 		}
 		got := fettleConditions(n)
-		for _, c := range strings.Fields(want) {
+		for c := range strings.FieldsSeq(want) {
 			condition, status, _ := strings.Cut(c, "=")
 			if got["fettle.dev/"+condition] != status {
 				return fmt.Errorf("%s is %q, want %q", condition, got["fettle.dev/"+condition], status)

@@ -3,6 +3,7 @@ package takeover
 import (
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	coordinationv1 "k8s.io/api/coordination/v1"
@@ -134,10 +135,8 @@ func anyRules(part any) bool {
 			}
 		}
 	case []any:
-		for _, value := range part {
-			if anyRules(value) {
-				return true
-			}
+		if slices.ContainsFunc(part, anyRules) {
+			return true
 		}
 	}
 	return false

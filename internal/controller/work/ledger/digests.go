@@ -1,6 +1,7 @@
 package ledger
 
 import (
+	"maps"
 	"regexp"
 	"slices"
 
@@ -77,9 +78,7 @@ func (l *Ledger) PinnedDigests(uid types.UID) map[view.ImageVersion]string {
 	l.mu.RLock()
 	defer l.mu.RUnlock()
 	pins := make(map[view.ImageVersion]string, len(l.pins[uid]))
-	for p, digest := range l.pins[uid] {
-		pins[p] = digest
-	}
+	maps.Copy(pins, l.pins[uid])
 	return pins
 }
 

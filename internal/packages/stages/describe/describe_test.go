@@ -33,7 +33,7 @@ func TestPageListsRequiredStageOrders(t *testing.T) {
 
 func TestEveryRowHasAllColumns(t *testing.T) {
 	columns := 0
-	for _, line := range strings.Split(page(t), "\n") {
+	for line := range strings.SplitSeq(page(t), "\n") {
 		switch {
 		case !strings.HasPrefix(line, "|"):
 			columns = 0

@@ -37,8 +37,7 @@ func read(root, path string, limit int) (*File, error) {
 
 // failedOp returns the name of the operation that caused err.
 func failedOp(err error) string {
-	var at *fs.PathError
-	if errors.As(err, &at) {
+	if at, ok := errors.AsType[*fs.PathError](err); ok {
 		return at.Op
 	}
 	return string(Read)
