@@ -22,10 +22,24 @@ func isInterruption(err error) bool {
 	return cacheWasFilling || errors.Is(err, context.Canceled)
 }
 
-// managerLog returns the logger for the manager, which passes it on to the leader election. There, all replicas but one lose the
-// race for a write. A lost race is no error in the other loops either, which retry.
+// managerLog returns the logger for the manager. In its leader election, all replicas but one lose the race for a write.
 func managerLog(log logr.Logger) logr.Logger {
-	return demoteErrors(log, func(err error) bool { return apierrors.IsConflict(err) || apierrors.IsAlreadyExists(err) })
+	if log.GetSink() == nil {
+		return log
+	}
+	return log.WithSink(managerSink{log.GetSink()})
+}
+
+// managerSink recognizes the logger of the leader election by the name that controller-runtime gives it.
+type managerSink struct{ logr.LogSink }
+
+// WithName implements logr.LogSink.
+func (s managerSink) WithName(name string) logr.LogSink {
+	named := s.LogSink.WithName(name)
+	if name != "leaderelection" {
+		return named
+	}
+	return demotingSink{LogSink: named, isExpected: func(err error) bool { return apierrors.IsConflict(err) || apierrors.IsAlreadyExists(err) }}
 }
 
 func demoteErrors(log logr.Logger, isExpected func(error) bool) logr.Logger {
