@@ -51,7 +51,7 @@ type Watcher interface {
 type Files interface {
 	// Statfs calls statfs(2).
 	Statfs(ctx context.Context, path string) (unix.Statfs_t, error)
-	// WriteCheck creates a hidden file in dir, writes it, syncs it, reads it back and removes it.
+	// WriteCheck creates a temporary file in dir, writes it, syncs it, and reads it back from the disk.
 	WriteCheck(ctx context.Context, dir string) error
 	// Read stats a host path and reads up to limit bytes if it is a regular file. Symlinks are resolved relative to the
 	// host root.
@@ -107,6 +107,8 @@ type Env struct {
 	Inventory *inventory.Store
 	// StateDir is the agent's state directory, or "". In a container, it may be the only writable path on its filesystem.
 	StateDir string
+	// NamedStorage may be nil.
+	NamedStorage *NamedStorage
 	// Replacements is nil outside the running agent.
 	Replacements *Replacements
 	// APIServerOutage implements InOutage. It may be nil.

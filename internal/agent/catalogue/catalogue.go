@@ -48,10 +48,14 @@ func Kinds() []probes.Kind {
 // Build creates the enabled checks. It returns them in the same order for the scheduler and for the health engine.
 func Build(checks []config.Check, env probes.Env) ([]scheduler.Check, []health.Check) {
 	var scheduled []scheduler.Check
+	var named []string
 	states := EngineChecks(checks)
 	for _, c := range checks {
 		if c.Settings.Disabled {
 			continue
+		}
+		if namer, is := c.Options.(probes.StorageNamer); is {
+			named = append(named, namer.NamedStorage()...)
 		}
 		scheduled = append(scheduled, scheduler.Check{
 			Name: c.Settings.Name, Probe: buildProbe(c, env), Definition: states[len(scheduled)].Definition,
@@ -59,6 +63,7 @@ func Build(checks []config.Check, env probes.Env) ([]scheduler.Check, []health.C
 			PollWhileFatal: c.Kind.PollWhileFatal, NeverSkip: c.Kind.NeverSkip, Group: groupOf(c),
 		})
 	}
+	env.NamedStorage.Set(named)
 	return scheduled, states
 }
 

@@ -1,5 +1,5 @@
-// Package blockdev finds out from /proc and /sys which disks and servers the host's mounts depend on. It never accesses
-// a mount, so it does not hang.
+// Package blockdev finds out from /proc and /sys which disks and servers the host's mounts depend on, and whether they are a pod's
+// or the node's. It accesses no pod's volume.
 package blockdev
 
 import (
@@ -11,7 +11,6 @@ import (
 	"github.com/moby/sys/mountinfo"
 
 	"github.com/fettle-dev/fettle/internal/host/hostfs"
-	"github.com/fettle-dev/fettle/internal/host/hostlayout"
 )
 
 // Mounts returns the mount table of the host's init process.
@@ -28,7 +27,7 @@ func Mounts(host *hostfs.Root) ([]*mountinfo.Info, error) {
 func MountedFrom(host *hostfs.Root, mounts []*mountinfo.Info, disks ...string) []*mountinfo.Info {
 	names := stackedOn(host, disks)
 	return slices.DeleteFunc(slices.Clone(mounts), func(m *mountinfo.Info) bool {
-		if !slices.Contains(names, m.Source) && !slices.Contains(names, fmt.Sprintf("%d:%d", m.Major, m.Minor)) {
+		if !slices.Contains(names, sourceOf(m)) && !slices.Contains(names, NumberOf(m)) {
 			return true
 		}
 		_, isMirrored := findBtrfs(host, m)
@@ -36,9 +35,34 @@ func MountedFrom(host *hostfs.Root, mounts []*mountinfo.Info, disks ...string) [
 	})
 }
 
-// OnlyPodVolumes reports whether none of the mounts belongs to the node itself.
-func OnlyPodVolumes(mounts []*mountinfo.Info) bool {
-	return !slices.ContainsFunc(mounts, func(m *mountinfo.Info) bool { return !hostlayout.IsPodVolume(m.Mountpoint) })
+// NumberOf returns the device number of a mount's filesystem, as MAJOR:MINOR.
+func NumberOf(m *mountinfo.Info) string { return fmt.Sprintf("%d:%d", m.Major, m.Minor) }
+
+// isRawDevice reports whether a mount is that of a device file, which is how a pod gets a block volume.
+func isRawDevice(m *mountinfo.Info) bool { return m.FSType == "devtmpfs" && m.Root != "/" }
+
+func sourceOf(m *mountinfo.Info) string {
+	if isRawDevice(m) {
+		return "/dev" + m.Root
+	}
+	return m.Source
+}
+
+// Innermost returns the mount with the longest mount point that contains path, or nil. Of several mounts at that point, it
+// returns the last, which hides the others.
+func Innermost(mounts []*mountinfo.Info, path string) (best *mountinfo.Info) {
+	for _, m := range mounts {
+		if IsWithin(path, m.Mountpoint) && (best == nil || len(m.Mountpoint) >= len(best.Mountpoint)) {
+			best = m
+		}
+	}
+	return best
+}
+
+// IsWithin reports whether a path is a mount point or below it.
+func IsWithin(path, mountpoint string) bool {
+	rest, found := strings.CutPrefix(path, mountpoint)
+	return found && (mountpoint == "/" || rest == "" || rest[0] == '/')
 }
 
 // IsNetworkFilesystem reports whether a type of filesystem depends on a server. Any call on it may hang.
@@ -50,7 +74,7 @@ var overNetwork = []string{"nfs", "nfs4", "cifs", "smb3", "ceph", "glusterfs", "
 func stackedOn(host *hostfs.Root, disks []string) (names []string) {
 	for i := 0; i < len(disks); i++ {
 		dir := "/sys/class/block/" + disks[i]
-		names = append(names, "/dev/"+disks[i])
+		names = append(names, "/dev/"+strings.ReplaceAll(disks[i], "!", "/")) // sysfs cannot have a slash in a name
 		for prefix, file := range map[string]string{"": "/dev", "/dev/mapper/": "/dm/name"} {
 			if content, err := host.ReadFile(dir + file); err == nil {
 				names = append(names, prefix+strings.TrimSpace(string(content)))

@@ -37,6 +37,11 @@ func ReadDirs(host *hostfs.Root) Dirs {
 	return d
 }
 
+// All returns the root and every directory that the node may need to run pods.
+func (d Dirs) All() []string {
+	return absolute(slices.Concat([]string{"/", d.Kubelet, d.PodLogs}, d.Images, d.GuessedImages, d.State))
+}
+
 // Data returns the directories that hold the data of the kubelet, logs and images.
 func (d Dirs) Data() (known, guessed []string) {
 	return absolute(append([]string{d.Kubelet, d.PodLogs}, d.Images...)), d.GuessedImages

@@ -132,3 +132,12 @@ func cleanAbsolute(p string) string {
 	}
 	return path.Clean(p)
 }
+
+// podCgroup matches the cgroups that the kubelet creates. From inside a pod, the path of another can lack their common start.
+var podCgroup = regexp.MustCompile(`kubepods|/pod[0-9a-f-]{32,36}\b`)
+
+// RunsInPod reports whether a process is known to be in the cgroup of a pod.
+func RunsInPod(host *hostfs.Root, pid string) bool {
+	cgroups, _ := host.ReadFile("/proc/" + pid + "/cgroup")
+	return podCgroup.Match(cgroups)
+}

@@ -12,7 +12,11 @@ import (
 )
 
 // Command identifies a process by the start of its name and, optionally, the end of any argument.
-type Command struct{ NamePrefix, ArgumentSuffix string }
+type Command struct {
+	NamePrefix, ArgumentSuffix string
+	// HostNetwork leaves out the processes of pods that have a network of their own.
+	HostNetwork bool
+}
 
 // ProcessSearch finds a daemon on the host or in a pod. Any user can name a process, so a match proves no identity.
 // The zero value is ready, and safe for concurrent use.
@@ -54,9 +58,19 @@ func isPID(name string) bool { return name[0] >= '0' && name[0] <= '9' }
 func runsCommand(host *hostfs.Root, pid string, commands []Command) (bool, error) {
 	name, err := host.ReadFile("/proc/" + pid + "/comm")
 	i := slices.IndexFunc(commands, func(c Command) bool { return strings.HasPrefix(string(name), c.NamePrefix) })
-	if err != nil || i < 0 {
+	if err != nil || i < 0 || commands[i].HostNetwork && networkOf(host, pid) != networkOf(host, "1") {
 		return false, err
 	}
 	args, err := host.ReadFile("/proc/" + pid + "/cmdline") // empty for a zombie
 	return strings.Contains(string(args), commands[i].ArgumentSuffix+"\x00"), err
+}
+
+// networkOf identifies a process's network namespace by an inode below /proc/PID/net. Unlike /proc/PID/ns, that needs no
+// privilege. It is 0 if unknown.
+func networkOf(host *hostfs.Root, pid string) uint64 {
+	info, err := host.Stat("/proc/" + pid + "/net/dev")
+	if err != nil {
+		return 0
+	}
+	return info.Sys().(*syscall.Stat_t).Ino
 }

@@ -85,7 +85,7 @@ func (p *Prober) Statfs(ctx context.Context, path string) (unix.Statfs_t, error)
 	return *r.Statfs, nil
 }
 
-// WriteCheck creates a file in dir, writes it, syncs it, reads it back and removes it. It returns the same errors as
+// WriteCheck creates a temporary file in dir, writes it, syncs it, and reads it back from the disk. It returns the same errors as
 // Statfs. The Op of an *fs.PathError names the step that failed.
 func (p *Prober) WriteCheck(ctx context.Context, dir string) error {
 	_, err := p.do(ctx, callKey{op: server.WriteCheck, path: dir})
@@ -122,7 +122,8 @@ func (p *Prober) do(ctx context.Context, q callKey) (server.Response, error) {
 	if err := ctx.Err(); err != nil {
 		return server.Response{}, fmt.Errorf("%s %s: %w", q.op, q.path, err)
 	}
-	c, err := p.startOrJoin(q)
+	_, hasDeadline := ctx.Deadline()
+	c, err := p.startOrJoin(q, hasDeadline)
 	if err != nil {
 		return server.Response{}, fmt.Errorf("%s %s: %w", q.op, q.path, err)
 	}
@@ -137,12 +138,12 @@ func (p *Prober) do(ctx context.Context, q callKey) (server.Response, error) {
 	return c.response, c.response.Err(q.path)
 }
 
-// startOrJoin starts a call, or returns an identical one that is already in flight.
-func (p *Prober) startOrJoin(q callKey) (*call, error) {
+// startOrJoin starts a call, or returns an identical one that is already in flight. Only a caller without a deadline joins a hung one.
+func (p *Prober) startOrJoin(q callKey, hasDeadline bool) (*call, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if c := p.calls[q]; c != nil {
-		if c.hung {
+		if c.hung && hasDeadline {
 			return nil, probes.ErrHung
 		}
 		return c, nil
@@ -157,6 +158,7 @@ func (p *Prober) startOrJoin(q callKey) (*call, error) {
 		return nil, err
 	}
 	p.calls[q] = c
+	proc.isKept = proc.isKept || q.op != server.WriteCheck
 	return c, nil
 }
 

@@ -207,32 +207,17 @@ func TestWriteCheckOnFullOrReadOnlyDisk(t *testing.T) {
 	if err := writeCheck(t, p, disk, long); !errors.Is(err, unix.ENOSPC) {
 		t.Errorf("full disk: got %v, want ENOSPC", err)
 	}
-	if _, err := os.Lstat(disk + "/.fettle-write-check"); !errors.Is(err, fs.ErrNotExist) {
-		t.Errorf("test file was not removed: %v", err)
-	}
 	command(t, "mount", "-o", "remount,ro", disk)
 	if err := writeCheck(t, p, disk, long); !errors.Is(err, unix.EROFS) {
 		t.Errorf("read-only disk: got %v, want EROFS", err)
 	}
 }
 
-func TestWriteCheckDoesNotModifyOtherFiles(t *testing.T) {
-	p, dir := newProber(t), t.TempDir()
-	theirs, name := filepath.Join(dir, "theirs"), filepath.Join(dir, ".fettle-write-check")
-	for what, plant := range map[string]func() error{
-		"a symbolic link": func() error { return os.Symlink(theirs, name) },
-		"a hard link":     func() error { return os.Link(theirs, name) },
-		"a file":          func() error { return os.WriteFile(name, []byte("left by a killed check"), 0o600) },
-		"a pipe":          func() error { return unix.Mkfifo(name, 0o600) },
-	} {
-		if err := errors.Join(os.WriteFile(theirs, []byte("precious"), 0o600), plant()); err != nil {
-			t.Fatal(err)
-		}
-		if err := writeCheck(t, p, dir, long); err != nil {
-			t.Errorf("%s: %v", what, err)
-		}
-		if content, err := os.ReadFile(theirs); string(content) != "precious" {
-			t.Errorf("%s: other file was modified: %q, %v", what, content, err)
+func TestChildEndsAfterAWriteCheck(t *testing.T) {
+	p := newProber(t)
+	for range 3 {
+		if err := writeCheck(t, p, t.TempDir(), long); err != nil || p.ChildPID() != 0 {
+			t.Errorf("got %v, and the child %d", err, p.ChildPID())
 		}
 	}
 }

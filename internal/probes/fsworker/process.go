@@ -20,6 +20,9 @@ type process struct {
 	encoder   *json.Encoder
 	pending   map[uint64]pending
 	pinging   bool // a ping is in flight
+	// isKept is false while the child has only made write checks. Every host has those, and the agent's memory budget has no room
+	// for a lasting child.
+	isKept bool
 }
 
 type pending struct {
@@ -96,6 +99,10 @@ func (p *Prober) readResponses(proc *process, responses *os.File) {
 		p.mu.Lock()
 		if w, found := proc.pending[r.ID]; found {
 			p.complete(proc, r.ID, w, r, nil)
+		}
+		if !proc.isKept && len(proc.pending) == 0 && p.current == proc {
+			p.current = nil
+			proc.requests.Close()
 		}
 		p.mu.Unlock()
 	}

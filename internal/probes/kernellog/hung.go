@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/fettle-dev/fettle/internal/host/hostfs"
+	"github.com/fettle-dev/fettle/internal/host/hostlayout"
 	"github.com/fettle-dev/fettle/internal/host/kmsg/tally"
 )
 
@@ -33,24 +34,46 @@ func stillHungTasks(log *Log, host *hostfs.Root, now time.Duration) (ongoing []t
 
 // isAnyBlocked reports whether one of the tasks that share a fault is blocked.
 func isAnyBlocked(host *hostfs.Root, f tally.Fault) bool {
-	return isBlocked(host, f.Text) || slices.ContainsFunc(f.Recent, func(text string) bool { return isBlocked(host, text) })
+	return slices.ContainsFunc(tasksOf(f), func(t task) bool { return t.isBlocked(host) })
 }
 
-// isBlocked reports whether the task named in message is in state D, or its state cannot be read. It also works for
-// threads, which have an unlisted directory in /proc.
-func isBlocked(host *hostfs.Root, message string) bool {
-	task, ok := hungTask.Parse(message)
-	if !ok {
-		return false
+// task is a process or a thread, which has an unlisted directory in /proc.
+type task struct{ name, id string }
+
+// tasksOf returns the tasks that share a fault.
+func tasksOf(f tally.Fault) (tasks []task) {
+	for _, message := range append([]string{f.Text}, f.Recent...) {
+		if both, ok := hungTask.Parse(message); ok {
+			colon := strings.LastIndexByte(both, ':')
+			tasks = append(tasks, task{name: both[:colon], id: both[colon+1:]})
+		}
 	}
-	colon := strings.LastIndexByte(task, ':')
-	name, id := task[:colon], task[colon+1:]
-	content, err := host.ReadFile("/proc/" + id + "/stat")
+	return tasks
+}
+
+// isBlocked reports whether the task is in state D, or its state cannot be read.
+func (t task) isBlocked(host *hostfs.Root) bool {
+	content, err := host.ReadFile("/proc/" + t.id + "/stat")
 	if err != nil {
 		// Only a task that has exited is known not to be blocked.
 		return !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, syscall.ESRCH)
 	}
 	// The name in proc_pid_stat(5) may be longer than in the log, and may contain any character.
-	stat, named := strings.CutPrefix(string(content), id+" ("+name)
+	stat, named := strings.CutPrefix(string(content), t.id+" ("+t.name)
 	return named && strings.HasPrefix(stat[strings.LastIndexByte(stat, ')')+1:], " D ")
+}
+
+// driverDaemons has the tasks of NVIDIA's driver, as the kernel truncates their names. The GPU Operator runs them in a pod.
+var driverDaemons = []string{
+	"nv_queue", "nvidia-modeset", "nvidia-persiste", "nvidia-powerd", "nvidia-gridd", "nvidia-topology", "nvidia-imex", "nvidia-vgpud", "nvidia-vgpu-mgr",
+}
+
+func isDriverDaemon(name string) bool {
+	name, _, _ = strings.Cut(name, "/") // a kernel thread
+	return slices.Contains(driverDaemons, name)
+}
+
+// belongsToNode reports whether a task is not a pod's. Any pod can give its processes the names of the node's.
+func (t task) belongsToNode(host *hostfs.Root) bool {
+	return isDriverDaemon(t.name) || !hostlayout.RunsInPod(host, t.id)
 }

@@ -2,7 +2,6 @@ package kernellog
 
 import (
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/moby/sys/mountinfo"
@@ -33,8 +32,8 @@ const (
 	serverRecovery = 3 * time.Minute
 )
 
-// criticalHangs decides whether a hung critical task is a fault of this node. It is not if the task was only slow, or
-// if it waits for a storage server, whose outage blocks the same tasks on many nodes.
+// criticalHangs decides whether a hung critical task is a fault of this node. It is not if the task was only slow, if it
+// is a pod's, or if it waits for a storage server, whose outage blocks the same tasks on many nodes.
 type criticalHangs struct {
 	host    *hostfs.Root
 	servers fileServers
@@ -60,9 +59,10 @@ func (c *criticalHangs) downgrade(faults []tally.Fault, now time.Duration) {
 	}
 }
 
-// hasFinished reports whether the tasks have run since they were last reported.
+// hasFinished reports whether the node's own tasks have run since the last report. That is also true if it has none.
 func (c *criticalHangs) hasFinished(f tally.Fault) bool {
-	if _, err := c.host.Stat("/proc/1/stat"); err == nil && !isAnyBlocked(c.host, f) { // without /proc, all tasks seem gone
+	blocksNode := func(t task) bool { return t.isBlocked(c.host) && t.belongsToNode(c.host) }
+	if _, err := c.host.Stat("/proc/1/stat"); err == nil && !slices.ContainsFunc(tasksOf(f), blocksNode) { // without /proc, all tasks seem gone
 		c.finished[f.Object] = f.Last
 	}
 	last, found := c.finished[f.Object]
@@ -70,7 +70,7 @@ func (c *criticalHangs) hasFinished(f tally.Fault) bool {
 }
 
 func (c *criticalHangs) mayWaitForServer(f tally.Fault, now time.Duration) bool {
-	if strings.HasPrefix(f.Object, "nv") { // the GPU driver's tasks use no volumes
+	if isDriverDaemon(f.Object) { // the GPU driver's tasks use no volumes
 		return false
 	}
 	causes, _ := c.servers.log.activeAt(0)

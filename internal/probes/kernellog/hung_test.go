@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/fettle-dev/fettle/internal/host/kmsg"
+	"github.com/fettle-dev/fettle/internal/host/kmsg/tally"
 )
 
 func TestHungTaskStaysActiveWhileBlocked(t *testing.T) {
@@ -52,7 +53,7 @@ func FuzzIsBlocked(f *testing.F) {
 	f.Add("a:812", "812 (a")
 	f.Fuzz(func(t *testing.T, task, stat string) {
 		host := hostWithFiles(t, map[string]string{"proc/812/stat": stat})
-		if isBlocked(host, "INFO: task "+task+" blocked for more than 120 seconds.") && !strings.Contains(stat, " D ") {
+		if isAnyBlocked(host, tally.Fault{Text: "INFO: task " + task + " blocked for more than 120 seconds."}) && !strings.Contains(stat, " D ") {
 			t.Errorf("task %q is reported as blocked for stat %q", task, stat)
 		}
 	})

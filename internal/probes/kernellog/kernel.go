@@ -10,6 +10,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/health"
 	"github.com/fettle-dev/fettle/internal/host/kmsg/tally"
 	"github.com/fettle-dev/fettle/internal/probes"
+	"github.com/fettle-dev/fettle/internal/probes/baselines"
 	"github.com/fettle-dev/fettle/internal/reasons"
 )
 
@@ -17,6 +18,7 @@ import (
 const (
 	Oops             = "KernelOops"
 	Panic            = "KernelPanic"
+	HostCrashed      = "HostCrashed"
 	CriticalTaskHung = "CriticalTaskHung"
 	TaskHung         = "TaskHung"
 	Lockup           = "ProcessorLockup"
@@ -38,7 +40,8 @@ const (
 var kernelReasons = reasons.Table{
 	{Name: Oops, Severity: reasons.Fatal, Class: reasons.NotHardware, Closes: true, Lasts: reasons.UntilReboot, Description: "the kernel hit an internal error and killed the running task; locks and resources held by that task are never released", Diagnosis: "save the kernel log for the maintainers of the kernel or of the module named in it", Remedy: reasons.Reboot("reboot the host")},
 	{Name: Panic, Severity: reasons.Fatal, Class: reasons.NotHardware, StaysOpen: "a running host cannot have it", Description: "the kernel stopped the host; only a saved log can show this", Action: "read the messages before the panic for its cause, and check the BMC's event log"},
-	{Name: CriticalTaskHung, Severity: reasons.Fatal, Class: reasons.NotHardware, Closes: true, Description: "a task that the node needs to run pods is blocked in the kernel, and nothing points to a storage server as the cause", Diagnosis: "check in the kernel log what the task is waiting for, usually an unresponsive mount or disk", Remedy: reasons.Reboot("a reboot may be required")},
+	{Name: HostCrashed, Severity: reasons.Degraded, Class: reasons.ForInformation, Description: "the host has started within the last hour, after a panic, a reset or a loss of power", Diagnosis: "read the end of the previous boot's log (journalctl --boot=-1 --dmesg), /sys/fs/pstore and the BMC's event log", Action: "have the host inspected if this happens again"},
+	{Name: CriticalTaskHung, Severity: reasons.Fatal, Class: reasons.NotHardware, Closes: true, Description: "a task that the node needs to run pods is blocked in the kernel; it is the GPU driver's or runs outside the pods, and nothing points to a storage server as the cause", Diagnosis: "check in the kernel log what the task is waiting for, usually an unresponsive mount or disk", Remedy: reasons.Reboot("a reboot may be required")},
 	{Name: TaskHung, Severity: reasons.Degraded, Class: reasons.NotHardware, Description: "a task is or recently was blocked in the kernel", Action: "check in the kernel log what the task is waiting for, usually an unresponsive mount or disk"},
 	{Name: Lockup, Severity: reasons.Degraded, Class: reasons.NotHardware, Description: "a CPU was stuck in the kernel for longer than the watchdog threshold", Action: "check whether the kernel log names a driver; in a VM, check whether the hypervisor starves it of CPU time"},
 	{Name: RCUStall, Severity: reasons.Degraded, Class: reasons.NotHardware, Description: "a CPU delayed an RCU grace period for too long", Action: "check whether the kernel log names a driver; in a VM, check whether the hypervisor starves it of CPU time"},
@@ -179,7 +182,7 @@ type ProcessesOption struct {
 var Kernel = probes.Define(probes.Kind{
 	Name:        "kernel-log",
 	Condition:   "fettle.dev/KernelReady",
-	Description: "Watches the kernel log for oopses, lockups, hung tasks, out-of-memory kills and hardware errors.",
+	Description: "Watches the kernel log for oopses, lockups, hung tasks, out-of-memory kills and hardware errors. Reports a crash after the next boot.",
 	Reads:       "/dev/kmsg, or syslog(2) if that is not accessible; the state in /proc of tasks reported as hung",
 	Needs:       "CAP_SYSLOG",
 	Costs:       "one search per log record, in a reader shared by all checks",
@@ -194,7 +197,7 @@ func newKernelProbe(env probes.Env, o ProcessesOption) probes.Probe {
 	log := NewLog(env.KernelLog, "kernel-log", kernelRules, o.FromProcesses)
 	causes := NewLog(env.KernelLog, "kernel-log", hangCauseRules, o.FromProcesses)
 	hangs := &criticalHangs{host: env.Host, servers: fileServers{log: causes, host: env.Host}, finished: map[string]time.Duration{}}
-	return kernelProbe{causes: causes, builtInProbe: builtInProbe{
+	return kernelProbe{causes: causes, baselines: env.Baselines, builtInProbe: builtInProbe{
 		Log: log, table: kernelReasons, rules: kernelRules, overrunReason: Overrun,
 		review: func(faults []tally.Fault, now time.Duration) []tally.Fault {
 			faults = append(faults, stillHungTasks(log, env.Host, now)...)
@@ -207,7 +210,8 @@ func newKernelProbe(env probes.Env, o ProcessesOption) probes.Probe {
 // kernelProbe also follows the messages that explain a hung task.
 type kernelProbe struct {
 	builtInProbe
-	causes *Log
+	causes    *Log
+	baselines *baselines.Store
 }
 
 // Watch follows both sets of rules. A cause alone is not a fault, so it triggers no run.
@@ -225,7 +229,7 @@ func (p kernelProbe) Run(ctx context.Context) health.Result {
 	if _, _, _, failure := p.causes.ActiveFaults(ctx); failure != nil {
 		return *failure
 	}
-	return p.builtInProbe.Run(ctx)
+	return health.Worst(p.builtInProbe.Run(ctx), recentCrash(p.baselines, time.Now()))
 }
 
 // builtInProbe is a kernel log probe whose rules are compiled into the agent.

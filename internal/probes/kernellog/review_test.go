@@ -207,11 +207,23 @@ func TestHungCriticalTaskIsFatalOnlyIfTheNodeIsAtFault(t *testing.T) {
 			onNFS, {log: []string{nfsDown}}, excused, {after: time.Hour, want: TaskHung},
 			{after: time.Minute, log: []string{"nfs: server filer OK"}, want: TaskHung}, {after: serverRecovery, want: CriticalTaskHung},
 		},
-		"the trace shows NFS":                   {onNFS, excused, {log: []string{frame}, want: TaskHung}, {after: time.Hour, want: TaskHung}},
-		"the trace shows a local disk":          {onNFS, excused, {after: time.Minute, log: []string{" ?" + frame, " xfs_buf_lock+0x1/0x2 [xfs]"}, want: CriticalTaskHung}},
-		"an old trace shows NFS":                {{log: []string{frame}}, {after: time.Minute}, blamed},
-		"an iSCSI target is down":               {{files: tree{"/sys/class/iscsi_session/session1/state": "FAILED"}}, excused},
-		"an NVMe target is down":                {{files: tree{"/sys/class/nvme/nvme1/state": "connecting", "/sys/class/nvme/nvme1/transport": "tcp"}}, excused},
+		"the trace shows NFS":                    {onNFS, excused, {log: []string{frame}, want: TaskHung}, {after: time.Hour, want: TaskHung}},
+		"the trace shows a local disk":           {onNFS, excused, {after: time.Minute, log: []string{" ?" + frame, " xfs_buf_lock+0x1/0x2 [xfs]"}, want: CriticalTaskHung}},
+		"an old trace shows NFS":                 {{log: []string{frame}}, {after: time.Minute}, blamed},
+		"an iSCSI target is down":                {{files: tree{"/sys/class/iscsi_session/session1/state": "FAILED"}}, excused},
+		"an NVMe target is down":                 {{files: tree{"/sys/class/nvme/nvme1/state": "connecting", "/sys/class/nvme/nvme1/transport": "tcp"}}, excused},
+		"a pod's process has the kubelet's name": {{files: tree{"/proc/812/cgroup": "0::/kubepods.slice/kubepods-pod1.slice/cri-containerd-1.scope"}}, excused},
+		"a pod's process, seen from a pod":       {{files: tree{"/proc/812/cgroup": "0::/../../pod0a3407de-014b-458b-b5c1-848e92a327a3/1"}}, excused},
+		"the kubelet's own cgroup":               {{files: tree{"/proc/812/cgroup": "0::/system.slice/kubelet.service"}}, blamed},
+		"a pod's process hangs beside the node's": {
+			{files: tree{"/proc/9/stat": "9 (kubelet) D 1", "/proc/9/cgroup": "0::/kubepods/pod1"}, log: []string{"INFO: task kubelet:9 blocked for more than 122 seconds."}, want: CriticalTaskHung},
+			blamed, {files: tree{"/proc/812/stat": "812 (kubelet) S 1"}, want: TaskHung},
+		},
+		"the GPU driver's daemon runs in a pod": {{
+			files: tree{"/proc/1/stat": "", "/proc/9/stat": "9 (nvidia-persiste) D 1", "/proc/9/cgroup": "0::/kubepods/pod1"},
+			log:   []string{"INFO: task nvidia-persiste:9 blocked for more than 122 seconds."}, want: CriticalTaskHung,
+		}},
+		"nvidia-smi hangs during an outage":     {{log: []string{nfsDown, "INFO: task nvidia-smi:9 blocked for more than 122 seconds."}, want: TaskHung}},
 		"the GPU driver hangs during an outage": {{log: []string{nfsDown, "INFO: task nv_queue:9 blocked for more than 122 seconds."}, want: CriticalTaskHung}},
 	})
 }

@@ -31,11 +31,14 @@ const (
 	NoPath             = "NVMePathLost"
 )
 
+// VolumeFailedReason is shared with the check of arrays.
+var VolumeFailedReason = reasons.Reason{Name: VolumeFailed, Severity: reasons.Degraded, Class: reasons.ForInformation, Description: "a disk was lost, a filesystem shut down or an array has failed, but it contains only pod volumes, is one of a mirror, or is not mounted", Action: "find what uses the device (lsblk, findmnt), and check that pod's volume or replace the mirror's disk; other pods are not affected"}
+
 // storageReasons is part of the public API.
 var storageReasons = reasons.Table{
 	{Name: FilesystemShutDown, Severity: reasons.Fatal, Class: reasons.NotHardware, StaysOpen: reasons.AnyStorage, Description: "a filesystem shut down after an error and is unusable until it is remounted", Diagnosis: "search the kernel log for earlier errors of its device", Action: "unmount, check and remount the filesystem"},
 	{Name: DeviceLost, Severity: reasons.Fatal, Class: reasons.Broken, Description: "the kernel took a disk offline", Diagnosis: "check whether the disk is still present (lsblk, nvme list)", Action: "replace the disk; the fault clears when the disk works again, a SCSI disk is removed, or the host reboots"},
-	{Name: VolumeFailed, Severity: reasons.Degraded, Class: reasons.ForInformation, Description: "a disk was lost or a filesystem shut down, but it contains only pod volumes, is one of a mirror, or is not mounted", Action: "find what uses the device (lsblk, findmnt), and check that pod's volume or replace the mirror's disk; other pods are not affected"},
+	VolumeFailedReason,
 	{Name: FilesystemDamaged, Severity: reasons.Degraded, Class: reasons.NotHardware, Description: "a filesystem detected corruption in its metadata, or could not write its journal", Action: "unmount and check the filesystem (fsck, xfs_repair, btrfs check); check its device for errors"},
 	{Name: IOErrors, Severity: reasons.Degraded, Class: reasons.ForInformation, Description: "reads or writes on a device failed repeatedly", Diagnosis: "check the device's health (smartctl, nvme smart-log), cables and path", Action: "replace the device before it fails"},
 	{Name: DeviceResets, Severity: reasons.Degraded, Class: reasons.ForInformation, Description: "a disk or its controller repeatedly timed out and was reset", Action: "check the device's health, cables, firmware and path"},
@@ -139,7 +142,7 @@ var storageRules = []tally.Rule{
 // Other checks report the current state, such as a read-only filesystem or a missing disk. This one reports causes and
 // early warnings.
 //
-// A lost disk or a filesystem shutdown is only degraded if nothing but pod volumes is mounted from it.
+// A lost disk or a filesystem shutdown is only degraded if the storage is a pod's; see blockdev.Owner.
 var Storage = probes.Define(probes.Kind{
 	Name:        "storage-log",
 	Condition:   "fettle.dev/StorageReady",
@@ -160,24 +163,24 @@ func newStorageProbe(env probes.Env, o ProcessesOption) probes.Probe {
 	return builtInProbe{
 		Log: log, table: storageReasons, rules: append(slices.Clone(storageRules), tally.Rule{Reason: VolumeFailed}),
 		review: func(faults []tally.Fault, now time.Duration) []tally.Fault {
-			return append(reviewDiskFaults(log, env.Host, faults, now), servers.silent(now)...)
+			return append(reviewDiskFaults(log, env, faults, now), servers.silent(now)...)
 		},
 	}
 }
 
 // reviewDiskFaults returns the faults of disks and filesystems that still last. Those that affect only pod volumes get
 // the rule after storageRules.
-func reviewDiskFaults(log *Log, host *hostfs.Root, faults []tally.Fault, now time.Duration) (lasting []tally.Fault) {
+func reviewDiskFaults(log *Log, env probes.Env, faults []tally.Fault, now time.Duration) (lasting []tally.Fault) {
 	for _, f := range faults {
 		switch reason := log.reasonOf(f); {
 		case reason == ServerSilent:
 			continue
-		case isResolved(host, f):
+		case isResolved(env.Host, f):
 			if reason != DeviceInitFailed || now-f.Last > probeCleanup {
 				log.Resolve(f)
 			}
 			continue
-		case (reason == DeviceLost || reason == FilesystemShutDown) && isNonCriticalDevice(host, reason, f.Object):
+		case (reason == DeviceLost || reason == FilesystemShutDown) && isNonCriticalDevice(env, reason, f.Object):
 			f.Rule = len(storageRules)
 		}
 		lasting = append(lasting, f)

@@ -3,18 +3,21 @@ package kernellog
 import (
 	"path"
 	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/moby/sys/mountinfo"
 
 	"github.com/fettle-dev/fettle/internal/host/blockdev"
 	"github.com/fettle-dev/fettle/internal/host/hostfs"
+	"github.com/fettle-dev/fettle/internal/probes"
 )
 
 // isNonCriticalDevice reports whether the node can still run pods after a disk is lost or a filesystem shuts down. That
 // is the case if it contains only pod volumes, or is a disk that no mount needs, such as one of a mirror. Without a mount table, only a
 // detached NVMe volume qualifies.
-func isNonCriticalDevice(host *hostfs.Root, reason, object string) bool {
+func isNonCriticalDevice(env probes.Env, reason, object string) bool {
+	host := env.Host
 	mounts, err := blockdev.Mounts(host)
 	if err != nil {
 		return reason == DeviceLost && strings.HasPrefix(object, "nvme") && isMissing(host, "/sys/class/nvme", object)
@@ -27,11 +30,11 @@ func isNonCriticalDevice(host *hostfs.Root, reason, object string) bool {
 			return strings.HasPrefix(object, "nvme")
 		}
 	}
-	mounts = blockdev.MountedFrom(host, mounts, disks...)
-	if len(mounts) == 0 {
-		return reason == DeviceLost
-	}
-	return blockdev.OnlyPodVolumes(mounts)
+	storage := env.Storage(mounts)
+	return !slices.ContainsFunc(disks, func(disk string) bool {
+		owner := storage.OwnerOfDisk(disk)
+		return owner == blockdev.Node || owner == blockdev.NotMounted && reason != DeviceLost
+	})
 }
 
 // nvmeDisk matches a namespace below its controller. With native multipath, nvme0c1n2 is a path of the disk nvme0n2.

@@ -3,6 +3,8 @@ package kernellog
 import (
 	"maps"
 	"testing"
+
+	"github.com/fettle-dev/fettle/internal/probes"
 )
 
 func TestIsNonCriticalDevice(t *testing.T) {
@@ -46,7 +48,7 @@ func TestIsNonCriticalDevice(t *testing.T) {
 		{"a disk under the node's Btrfs", DeviceLost, "2:0:0:1", root + mounted("0:40", "/var", "/dev/mapper/vg-data"), false},
 		{"the node's NVMe disk, which is gone", DeviceLost, "nvme2", root + mounted("259:4", "/var/lib/containerd", "/dev/nvme2n1p1"), false},
 		{"the node's NVMe disk with native multipath", DeviceLost, "nvme1", root + mounted("259:4", "/var", "/dev/nvme7n1"), false},
-		{"a host disk that a local volume also uses", FilesystemShutDown, "sdb", root + mounted("8:16", "/data", "/dev/sdb") + mounted("8:16", volume, "/dev/sdb"), false},
+		{"a host disk that a local volume also uses", FilesystemShutDown, "sdb", root + mounted("8:16", "/data", "/dev/sdb") + "3 1 8:16 /a " + volume + " rw - xfs /dev/sdb rw\n", false},
 		{"a filesystem that is not in the table", FilesystemShutDown, "sdc", root, false},
 		{"a SCSI device that is not in /sys", DeviceLost, "9:0:0:0", root, false},
 		{"no mount table", DeviceLost, "nvme1", "", false},
@@ -57,7 +59,7 @@ func TestIsNonCriticalDevice(t *testing.T) {
 			if tc.mounts != "" {
 				files["proc/1/mountinfo"] = tc.mounts
 			}
-			if got := isNonCriticalDevice(hostWithFiles(t, files), tc.reason, tc.object); got != tc.want {
+			if got := isNonCriticalDevice(probes.Env{Host: hostWithFiles(t, files)}, tc.reason, tc.object); got != tc.want {
 				t.Errorf("got %t, want %t", got, tc.want)
 			}
 		})

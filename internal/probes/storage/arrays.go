@@ -11,10 +11,14 @@ import (
 	"strings"
 	"time"
 
+	"github.com/moby/sys/mountinfo"
+
 	"github.com/fettle-dev/fettle/internal/health"
+	"github.com/fettle-dev/fettle/internal/host/blockdev"
 	"github.com/fettle-dev/fettle/internal/host/hostfs"
 	"github.com/fettle-dev/fettle/internal/probes"
 	"github.com/fettle-dev/fettle/internal/probes/baselines"
+	"github.com/fettle-dev/fettle/internal/probes/kernellog"
 	"github.com/fettle-dev/fettle/internal/reasons"
 )
 
@@ -28,7 +32,8 @@ const (
 
 // arraysReasons is part of the public API.
 var arraysReasons = reasons.Table{
-	{Name: ArrayFailed, Severity: reasons.Fatal, Class: reasons.Broken, Description: "a software RAID array has lost more disks than its level tolerates, or is inactive since then", Diagnosis: "run mdadm --detail for the array", Action: "reconnect or replace the array's missing disks"},
+	{Name: ArrayFailed, Severity: reasons.Fatal, Class: reasons.Broken, Description: "a software RAID array of the node has lost more disks than its level tolerates, or is inactive since then", Diagnosis: "run mdadm --detail for the array", Action: "reconnect or replace the array's missing disks"},
+	kernellog.VolumeFailedReason,
 	{Name: ArrayDegraded, Severity: reasons.Degraded, Class: reasons.ForInformation, Description: "a software RAID array is missing disks", Diagnosis: "find the failed disk with mdadm --detail", Action: "replace the failed disk, and add the new one to the array"},
 	{Name: ArrayInactive, Severity: reasons.Degraded, Class: reasons.ForInformation, Description: "a software RAID array was assembled but not started, usually because disks are missing", Action: "run mdadm --detail for the array; if it does not belong to this host, stop it with mdadm --stop"},
 	{Name: ArrayUnreadable, Severity: reasons.Unknown, Description: "the state of a software RAID array could not be read", Action: "see the message; the agent needs the host's /sys"},
@@ -41,7 +46,7 @@ var Arrays = probes.Define(probes.Kind{
 	Name:        "raid-arrays",
 	Condition:   "fettle.dev/StorageReady",
 	Description: "Checks that the host's software RAID arrays (md) are active and have all their disks.",
-	Reads:       "state, level and missing disks in /sys/block/md*/md",
+	Reads:       "state, level and missing disks in /sys/block/md*/md, and the mount table",
 	Needs:       "the host's /sys",
 	Costs:       "one directory listing, and a few small files per array",
 	Reasons:     arraysReasons,
@@ -49,7 +54,8 @@ var Arrays = probes.Define(probes.Kind{
 	Timeout:     5 * time.Second,
 	Thresholds:  health.Thresholds{Failure: 2, Success: 1},
 }, func() struct{} { return struct{}{} }, func(env probes.Env, _ struct{}) probes.Probe {
-	p := &arraysProbe{host: env.Host, baselines: env.Baselines}
+	p := &arraysProbe{host: env.Host, storage: env.Storage, baselines: env.Baselines}
+	env.Baselines.Load(podArraysBaseline, &p.ofPods)
 	env.Baselines.LoadPreviousBoot(arraysBaseline, &p.last)
 	env.Baselines.Load(arraysBaseline, &p.last)
 	if p.last.Failed { // the agent may not reach its first run
@@ -61,12 +67,18 @@ var Arrays = probes.Define(probes.Kind{
 // blockPath contains a directory for each block device except partitions.
 const blockPath = "/sys/block"
 
-const arraysBaseline = "raid-arrays"
+const (
+	arraysBaseline    = "raid-arrays"
+	podArraysBaseline = "raid-arrays/pods"
+)
 
 type arraysProbe struct {
 	host      *hostfs.Root
+	storage   func([]*mountinfo.Info) blockdev.Storage
 	baselines *baselines.Store
 	last      arraysHistory
+	// ofPods names the arrays that were one pod's volume when they were last mounted.
+	ofPods []string
 }
 
 // arraysHistory is what the last run found. After a reboot, a failed array is only inactive, and can have another name.
@@ -81,6 +93,7 @@ func (p *arraysProbe) Run(context.Context) health.Result {
 	if err != nil {
 		return probes.ResultFor(arraysReasons, ArrayUnreadable, "%v", err)
 	}
+	p.findOwners(names)
 	found := findings{}
 	arrays := 0
 	for _, name := range names {
@@ -99,6 +112,9 @@ func (p *arraysProbe) Run(context.Context) health.Result {
 			reason = ArrayFailed
 			detail += " after a failure"
 		}
+		if reason == ArrayFailed && slices.Contains(p.ofPods, name) {
+			reason = kernellog.VolumeFailed
+		}
 		found.add(reason, name, detail)
 	}
 	if _, failed := found[ArrayFailed]; failed || p.last.Failed {
@@ -109,6 +125,24 @@ func (p *arraysProbe) Run(context.Context) health.Result {
 		return probes.NotApplicable("the host has no software RAID array")
 	}
 	return found.result(arraysReasons, "all software RAID arrays are complete")
+}
+
+// findOwners updates ofPods. A failed array outlasts its pod. One with the volumes of several pods is the node's, because new pods
+// would get theirs from it.
+func (p *arraysProbe) findOwners(arrays []string) {
+	var ofPods []string
+	if len(arrays) > 0 {
+		mounts, _ := blockdev.Mounts(p.host) // the owners then stay the same
+		storage := p.storage(mounts)
+		ofPods = slices.DeleteFunc(slices.Clone(arrays), func(name string) bool {
+			owner := storage.OwnerOfDisk(name)
+			return owner != blockdev.OnePod && (owner != blockdev.NotMounted || !slices.Contains(p.ofPods, name))
+		})
+	}
+	if !slices.Equal(ofPods, p.ofPods) {
+		p.ofPods = ofPods
+		p.baselines.Save(podArraysBaseline, ofPods)
+	}
 }
 
 // isContainer reports whether the device is a container for arrays with firmware metadata (Intel IMSM, DDF). A

@@ -36,7 +36,7 @@ const (
 
 // csiReasons is part of the public API.
 var csiReasons = reasons.Table{
-	{Name: CSIDriverMissing, Severity: reasons.Fatal, Driver: reasons.DriverStarting, Description: "a required CSI driver has not registered with the kubelet", Action: "check that the driver's DaemonSet has a pod on this node, and read the log of its node-driver-registrar"},
+	{Name: CSIDriverMissing, Severity: reasons.Fatal, Driver: reasons.DriverStarting, Description: "a required CSI driver has not registered with the kubelet", Action: "make the driver's DaemonSet tolerate the node's taints, such as `{key: readiness.k8s.io/storage, operator: Exists}`; if it has a pod on this node, read the log of its node-driver-registrar"},
 	{Name: CSIDriverFailed, Severity: reasons.Fatal, StaysOpen: reasons.PodMayFix, Description: "a required CSI driver does not respond or is not ready", Action: "read the log of the driver's pod on this node"},
 	{Name: CSIDriverUnready, Severity: reasons.Degraded, Description: "a CSI driver does not respond or is not ready", Action: "read the log of the driver's pod on this node; if the driver was uninstalled, remove its socket from /var/lib/kubelet/plugins_registry"},
 	{Name: CSIDriverUnreadable, Severity: reasons.Unknown, Description: "the node's CSI drivers could not be queried", Action: "see the message; the agent must be root to connect to their sockets"},

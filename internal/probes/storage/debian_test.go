@@ -176,7 +176,7 @@ func newVolume(t *testing.T, name, table string) volume {
 
 func testSuspendedVolume(t *testing.T, root *hostfs.Root) {
 	now := time.Now()
-	l := &mappingsProbe{host: root, now: func() time.Time { return now }, suspended: map[string]time.Time{}, paths: map[string]int{}}
+	l := &mappingsProbe{host: root, storage: probes.Env{Host: root}.Storage, now: func() time.Time { return now }, suspended: map[string]time.Time{}, paths: map[string]int{}}
 	runUntilReason(t, l, health.ReasonNotApplicable)
 	v := newVolume(t, "vg-data", "linear 1:3 0")
 	runUntilReason(t, l, health.ReasonOK)

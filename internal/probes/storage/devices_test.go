@@ -12,6 +12,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/host/hostfs"
 	"github.com/fettle-dev/fettle/internal/probes"
 	"github.com/fettle-dev/fettle/internal/probes/baselines"
+	"github.com/fettle-dev/fettle/internal/probes/kernellog"
 	"github.com/fettle-dev/fettle/test/tier"
 )
 
@@ -175,7 +176,7 @@ func TestPathCountSurvivesRestart(t *testing.T) {
 
 func TestMappings(t *testing.T) {
 	s, now := newSysfs(t), time.Now()
-	l := &mappingsProbe{host: s.host, now: func() time.Time { return now }, suspended: map[string]time.Time{}, paths: map[string]int{}}
+	l := &mappingsProbe{host: s.host, storage: probes.Env{Host: s.host}.Storage, now: func() time.Time { return now }, suspended: map[string]time.Time{}, paths: map[string]int{}}
 	const none, okMessage = "the host has no device mapper devices", "all device mapper devices accept I/O"
 	s.expectRun(l, health.NotApplicable, health.ReasonNotApplicable, none)
 	s.set("sys/block/dm-0/dm", "name", "vg-root", "uuid", "LVM-abc", "suspended", "0")
@@ -295,5 +296,23 @@ func TestUnparsableDeviceStateIsUnknown(t *testing.T) {
 	s.set("sys/block/dm-0/dm", "name", "vg-root", "uuid", "LVM-abc", "suspended", "")
 	s.expectRun(Mappings.Build(probes.Env{Host: s.host}, Mappings.NewOptions()), health.Unknown, MappingUnreadable, `/sys/block/dm-0/dm/suspended: "" is neither 0 nor 1`)
 	s.set("sys/block/md0/md", "array_state", "", "level", "raid1")
-	s.expectRun(&arraysProbe{host: s.host}, health.Unknown, ArrayUnreadable, "/sys/block/md0/md/array_state is empty")
+	s.expectRun(Arrays.Build(probes.Env{Host: s.host}, Arrays.NewOptions()), health.Unknown, ArrayUnreadable, "/sys/block/md0/md/array_state is empty")
+}
+
+func TestFailedArrayOfOnePodIsInformation(t *testing.T) {
+	const (
+		root   = "1 0 8:1 / / rw - ext4 /dev/sda1 rw\n"
+		volume = "2 1 9:0 / /var/lib/kubelet/pods/1/volumes/csi/a/mount rw - ext4 /dev/md0 rw"
+	)
+	s := newSysfs(t)
+	s.set("sys/block/md0/md", "array_state", "broken", "level", "raid0")
+	p := Arrays.Build(probes.Env{Host: s.host}, Arrays.NewOptions())
+	for _, step := range []struct{ mounts, want string }{
+		{"", ArrayFailed}, {volume, kernellog.VolumeFailed}, {"", kernellog.VolumeFailed}, {"2 1 9:0 / /raid rw - ext4 /dev/md0 rw", ArrayFailed},
+	} {
+		s.set("proc/1", "mountinfo", strings.TrimSpace(root+step.mounts))
+		if got := p.Run(t.Context()); got.Reason != step.want {
+			t.Errorf("with the mount %q: got %+v, want %s", step.mounts, got, step.want)
+		}
+	}
 }

@@ -37,6 +37,9 @@ type DisksOptions struct {
 	Required []string `key:"required" doc:"paths of required disks, usually symlinks in /dev/disk/by-id or by-path" is:"abspath"`
 }
 
+// NamedStorage implements probes.StorageNamer.
+func (o DisksOptions) NamedStorage() []string { return o.Required }
+
 // Disks is the "disks" check. It verifies that the host's disks are present and online.
 //
 // It reads the state of NVMe controllers (/sys/class/nvme/*/state) and SCSI disks (/sys/block/sd*/device/state), and

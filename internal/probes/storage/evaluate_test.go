@@ -5,55 +5,16 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"reflect"
-	"slices"
 	"strings"
 	"testing"
 
 	"github.com/moby/sys/mountinfo"
 	"golang.org/x/sys/unix"
 
+	"github.com/fettle-dev/fettle/internal/host/fstab"
 	"github.com/fettle-dev/fettle/internal/host/hostfs"
 	"github.com/fettle-dev/fettle/internal/probes"
 )
-
-func TestParseFstab(t *testing.T) {
-	const content = `# <file system> <mount point>
-UUID=0a3407de-014b-458b-b5c1-848e92a327a3 / ext4 errors=remount-ro 0 1
-/dev/vdb	/mnt/with\040space/ xfs	defaults,noatime 0 2
-/swap none swap sw 0 0
-/dev/vdc none swap sw 0 0
-server:/export /data nfs4 nofail,_netdev
-tmpfs /tmp tmpfs
-/dev/vdd /backup ext4 noauto
-# /dev/vde /old ext4
-nonsense
-/dev/vdf relative ext4 defaults
-`
-	want := []fstabEntry{
-		{source: "UUID=0a3407de-014b-458b-b5c1-848e92a327a3", mountpoint: "/", fsType: "ext4", options: []string{"errors=remount-ro"}},
-		{source: "/dev/vdb", mountpoint: "/mnt/with space", fsType: "xfs", options: []string{"defaults", "noatime"}},
-		{source: "server:/export", mountpoint: "/data", fsType: "nfs4", options: []string{"nofail", "_netdev"}},
-		{source: "tmpfs", mountpoint: "/tmp", fsType: "tmpfs", options: []string{"defaults"}},
-		{source: "/dev/vdd", mountpoint: "/backup", fsType: "ext4", options: []string{"noauto"}},
-	}
-	got := parseFstab(content)
-	if !reflect.DeepEqual(got, want) {
-		t.Errorf("%+v", got)
-	}
-	var must, disks []string
-	for _, e := range got {
-		if e.mustBeMounted() {
-			must = append(must, e.mountpoint)
-		}
-		if e.onDevice() {
-			disks = append(disks, e.mountpoint)
-		}
-	}
-	if !slices.Equal(must, []string{"/", "/mnt/with space", "/tmp"}) || !slices.Equal(disks, []string{"/", "/mnt/with space", "/backup"}) {
-		t.Errorf("must be mounted: %q; on disks: %q", must, disks)
-	}
-}
 
 func TestUnexpectedReadOnlyOption(t *testing.T) {
 	for _, tc := range []struct {
@@ -74,7 +35,7 @@ func TestUnexpectedReadOnlyOption(t *testing.T) {
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			m := &mountinfo.Info{Mountpoint: "/data", FSType: "ext4", Options: tc.options, VFSOptions: tc.super}
-			if got := unexpectedReadOnlyOption(m, parseFstab(tc.fstab)); got != tc.want {
+			if got := unexpectedReadOnlyOption(m, fstab.Parse(tc.fstab)); got != tc.want {
 				t.Errorf("got %q, want %q", got, tc.want)
 			}
 		})

@@ -2,12 +2,12 @@ package storage
 
 import (
 	"os"
-	"path"
 	"path/filepath"
 	"strings"
 	"testing"
 
 	"github.com/fettle-dev/fettle/internal/health"
+	"github.com/fettle-dev/fettle/internal/host/blockdev"
 	"github.com/fettle-dev/fettle/internal/probes"
 )
 
@@ -36,19 +36,7 @@ func FuzzMountTable(f *testing.F) {
 			if o := table.readOnlyOption(m); o != "" && !strings.Contains(m.VFSOptions+","+m.Options, o) {
 				t.Errorf("%q is not an option of %+v", o, m)
 			}
-			_, _, _ = mayHang(m.FSType), optionsOf(m), deviceOf(m)
-		}
-	})
-}
-
-func FuzzFstab(f *testing.F) {
-	f.Add("# a comment\nUUID=1 / ext4 errors=remount-ro 0 1\n/dev/sdb\\040x /data\\134 xfs nofail\n\nnone swap swap sw\n")
-	f.Fuzz(func(t *testing.T, content string) {
-		for _, e := range parseFstab(content) {
-			if !path.IsAbs(e.mountpoint) || path.Clean(e.mountpoint) != e.mountpoint || len(e.options) == 0 {
-				t.Errorf("%+v", e)
-			}
-			_, _ = e.onDevice(), e.mustBeMounted()
+			_, _, _ = mayHang(m.FSType), optionsOf(m), blockdev.NumberOf(m)
 		}
 	})
 }

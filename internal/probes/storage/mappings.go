@@ -9,6 +9,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/moby/sys/mountinfo"
+
 	"github.com/fettle-dev/fettle/internal/health"
 	"github.com/fettle-dev/fettle/internal/host/blockdev"
 	"github.com/fettle-dev/fettle/internal/host/hostfs"
@@ -62,7 +64,7 @@ var Mappings = probes.Define(probes.Kind{
 	Thresholds:  health.Thresholds{Failure: 2, Success: 1},
 	Profiles:    map[string]string{profile.Storage: "{interval: 30s, minPaths: 2}"},
 }, func() MappingsOptions { return MappingsOptions{} }, func(env probes.Env, o MappingsOptions) probes.Probe {
-	l := &mappingsProbe{host: env.Host, baselines: env.Baselines, MappingsOptions: o, now: time.Now, suspended: map[string]time.Time{}, paths: map[string]int{}}
+	l := &mappingsProbe{host: env.Host, storage: env.Storage, baselines: env.Baselines, MappingsOptions: o, now: time.Now, suspended: map[string]time.Time{}, paths: map[string]int{}}
 	l.baselines.Load(mappingsBaseline, &l.paths)
 	return l
 })
@@ -75,6 +77,7 @@ const mappingsBaseline = "device-mapper"
 
 type mappingsProbe struct {
 	host      *hostfs.Root
+	storage   func([]*mountinfo.Info) blockdev.Storage
 	baselines *baselines.Store
 	MappingsOptions
 	now func() time.Time
@@ -125,7 +128,7 @@ func (p *mappingsProbe) Run(context.Context) health.Result {
 // holdsOnlyPodVolumes reports whether the mount table shows that the node itself does not use a device.
 func (p *mappingsProbe) holdsOnlyPodVolumes(device string) bool {
 	mounts, err := blockdev.Mounts(p.host)
-	return err == nil && blockdev.OnlyPodVolumes(blockdev.MountedFrom(p.host, mounts, device))
+	return err == nil && p.storage(mounts).OwnerOfDisk(device) != blockdev.Node
 }
 
 func (p *mappingsProbe) prune(present map[string]bool) {

@@ -13,6 +13,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/fettle-dev/fettle/internal/health"
+	"github.com/fettle-dev/fettle/internal/host/fstab"
 	"github.com/fettle-dev/fettle/internal/host/hostfs"
 	"github.com/fettle-dev/fettle/internal/probes"
 	"github.com/fettle-dev/fettle/internal/reasons"
@@ -28,7 +29,7 @@ var mountReasons = slices.Concat(reasons.Table{
 	hung,
 	{Name: Failing, Severity: reasons.Fatal, Description: "statfs fails on the filesystem", Action: "check whether the server, process or device behind the mount is gone; unmount it and mount it again"},
 	{Name: Frozen, Severity: reasons.Fatal, Description: "statfs succeeds, but writes to the filesystem hang", Action: "check whether it was frozen for a snapshot and not thawed, or whether its device blocks writes"},
-	{Name: NotWritable, Severity: reasons.Fatal, Description: "a test file could not be created, written, synced, read back and removed", Action: "see the message, and search the kernel log for I/O errors"},
+	{Name: NotWritable, Severity: reasons.Fatal, Description: "a test file could not be created, written, synced and read back", Action: "see the message, and search the kernel log for I/O errors"},
 }, usageReasons, reasons.Table{
 	unreadable,
 	{Name: NotCheckable, Severity: reasons.Unknown, Description: "the agent sees a different filesystem at the path than the host does, or is not allowed to write to it", Action: "mount the path into the agent's container, writable if writeCheck is set; or check the sandboxing options of the agent's systemd unit"},
@@ -49,9 +50,12 @@ type MountOptions struct {
 	FSType     string   `key:"fsType" doc:"the expected filesystem type; empty accepts any type"`
 	Access     string   `key:"access" doc:"the access that the mount must allow; readWrite detects a filesystem that became read-only after an error" oneof:"readWrite,readOnly,any"`
 	Options    []string `key:"options" doc:"options that the mount must have, as they appear in the mount table, e.g. nodev"`
-	WriteCheck bool     `key:"writeCheck" doc:"create, write, sync, read back and remove a small file whose name starts with a dot"`
+	WriteCheck bool     `key:"writeCheck" doc:"write, sync and read back a small temporary file, unless the host has kernel.hung_task_panic"`
 	UsageOptions
 }
+
+// NamedStorage implements probes.StorageNamer.
+func (o MountOptions) NamedStorage() []string { return []string{o.Path, o.Source} }
 
 // Validate reports missing, malformed and contradictory options.
 func (o MountOptions) Validate(report func(detail, allowed string, keys ...string)) {
@@ -98,7 +102,9 @@ var Mount = probes.Define(probes.Kind{
 		UsageOptions: defaultUsageOptions,
 	}
 }, func(env probes.Env, o MountOptions) probes.Probe {
-	return &mountProbe{host: env.Host, files: env.Files, MountOptions: o}
+	p := &mountProbe{host: env.Host, files: env.Files, MountOptions: o}
+	p.watch.follow(o.Path)
+	return p
 })
 
 type mountProbe struct {
@@ -106,10 +112,11 @@ type mountProbe struct {
 	files probes.Files
 	MountOptions
 	usageLevels
+	watch mountWatch
 }
 
 // Watch triggers a run when a filesystem is mounted or unmounted.
-func (p *mountProbe) Watch(ctx context.Context, trigger func()) { watchMounts(ctx, p.host, trigger) }
+func (p *mountProbe) Watch(ctx context.Context, trigger func()) { p.watch.run(ctx, p.host, trigger) }
 
 func (p *mountProbe) Run(ctx context.Context) health.Result {
 	t, err := hostMountTable(p.host)
@@ -131,7 +138,7 @@ func (p *mountProbe) Run(ctx context.Context) health.Result {
 	case at == nil:
 		return probes.ResultFor(mountReasons, Missing, "nothing is mounted at %s", p.Path).About(p.Path)
 	}
-	wrong := p.compareMount(t, at, p.resolveDevice(p.Source))
+	wrong := p.compareMount(t, at, fstab.Device(p.host, p.Source))
 	mayWrite := wrong.Reason != WrongSource && wrong.Reason != WrongFSType
 	return health.First(wrong, p.checkAccess(ctx, at, mayWrite))
 }
@@ -146,7 +153,7 @@ func (p *mountProbe) checkAccess(ctx context.Context, at *mountinfo.Info, mayWri
 		return probes.ResultFor(mountReasons, reason, "%s: %s", p.Path, detail).About(p.Path)
 	}
 	var write health.Result
-	if p.WriteCheck && mayWrite {
+	if p.WriteCheck && mayWrite && !panicsForHungTasks(p.host) {
 		if reason, detail := p.evaluateWrite(p.files.WriteCheck(ctx, p.host.Path(p.Path))); reason != "" {
 			write = probes.ResultFor(mountReasons, reason, "%s: %s", p.Path, detail).About(p.Path)
 		}
@@ -225,22 +232,4 @@ func (p *mountProbe) evaluateWrite(err error) (reason, detail string) {
 	default:
 		return NotWritable, step + cause(err).Error()
 	}
-}
-
-// resolveDevice returns the device that a udev symlink or a tag such as UUID= refers to, or "" if source does not name
-// a device. It reads only /dev.
-func (p *mountProbe) resolveDevice(source string) string {
-	for tag, dir := range map[string]string{"UUID=": "by-uuid", "LABEL=": "by-label", "PARTUUID=": "by-partuuid", "PARTLABEL=": "by-partlabel"} {
-		if value, found := strings.CutPrefix(source, tag); found {
-			source = path.Join("/dev/disk", dir, value)
-		}
-	}
-	if !strings.HasPrefix(source, "/dev/") {
-		return ""
-	}
-	resolved, err := p.host.Resolve(source)
-	if err != nil {
-		return ""
-	}
-	return resolved
 }

@@ -22,12 +22,21 @@ type table struct {
 	mounts []*mountinfo.Info
 	// file is the path that the table was read from, as seen by this process.
 	file string
-	// selfNamespace is true for the table of this process's mount namespace; see mountView.
+	// selfNamespace is true for the table of this process's mount namespace. Mounts there may be read-only just for the agent, as in a
+	// container, so "ro" counts only as an option of the filesystem.
 	selfNamespace bool
 }
 
-// hostMountTable returns the first table that is readable and whose root device is the host's. It tries the same tables
-// as mountOf, and accesses no mount except the root.
+// initialPIDNamespace is the inode of the first PID namespace, PROC_PID_INIT_INO in the kernel's proc_ns.h.
+const initialPIDNamespace = "pid:[4026531836]"
+
+// hostMountTable returns the first of these tables that is readable and whose root device is the host's. It accesses no mount except
+// the root.
+//
+//   - /proc/1/mountinfo under the host root, which is the view of the host's init. It is available in a container that
+//     mounts the host's root recursively.
+//   - This process's /proc/1/mountinfo, if the process is in the host's PID namespace (hostPID).
+//   - This process's table.
 func hostMountTable(host *hostfs.Root) (table, error) {
 	const initTable, ownTable = "/proc/1/mountinfo", "/proc/self/mountinfo"
 	t, failed := readTable(host.Path(initTable), func() ([]byte, error) { return host.ReadFile(initTable) })
@@ -47,7 +56,7 @@ func hostMountTable(host *hostfs.Root) (table, error) {
 	t.selfNamespace = true
 	if root := host.Path("/"); root != "/" {
 		t.mounts = slices.DeleteFunc(t.mounts, func(m *mountinfo.Info) bool {
-			inside := within(m.Mountpoint, root)
+			inside := blockdev.IsWithin(m.Mountpoint, root)
 			m.Mountpoint = path.Join("/", strings.TrimPrefix(m.Mountpoint, root))
 			return !inside
 		})
@@ -67,21 +76,17 @@ func readTable(file string, read func() ([]byte, error)) (table, error) {
 	return table{mounts: mounts, file: file}, nil
 }
 
-// belongsTo reports whether the table's root is the host's root. It accepts any Btrfs root, because subvolumes have
-// separate device numbers that mount tables do not show.
+// belongsTo reports whether the table's root is the host's root.
 func (t table) belongsTo(host *hostfs.Root) bool {
 	root := t.at("/")
 	var st unix.Stat_t
-	if root == nil || unix.Stat(host.Path("/"), &st) != nil {
-		return false
-	}
-	return unix.Mkdev(uint32(root.Major), uint32(root.Minor)) == st.Dev || root.FSType == "btrfs"
+	return root != nil && unix.Stat(host.Path("/"), &st) == nil && hasDevice(root, st.Dev)
 }
 
-// tableFile returns the file that hostMountTable currently reads.
-func tableFile(host *hostfs.Root) (string, error) {
-	t, err := hostMountTable(host)
-	return t.file, err
+// hasDevice reports whether the files of a mount can have a device number. Subvolumes of Btrfs have numbers that mount tables do not
+// show.
+func hasDevice(m *mountinfo.Info, device uint64) bool {
+	return unix.Mkdev(uint32(m.Major), uint32(m.Minor)) == device || m.FSType == "btrfs"
 }
 
 // at returns the mount at a mount point, or nil. Of several, it returns the last, which hides the others.
@@ -93,6 +98,9 @@ func (t table) at(mountpoint string) *mountinfo.Info {
 	}
 	return nil
 }
+
+// readOnlyOptions lists the mount options of a filesystem that rejects writes.
+var readOnlyOptions = []string{"ro", "emergency_ro", "shutdown"}
 
 // readOnlyOption returns the option that prevents writes to a mount, or "" if there is none. It is "ro" only without another.
 func (t table) readOnlyOption(m *mountinfo.Info) string {

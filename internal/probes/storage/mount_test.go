@@ -242,30 +242,23 @@ func TestMountChangesTriggerAllWatchers(t *testing.T) {
 			})
 		})
 	}
-	dir, nudge := t.TempDir(), newRoot(t)
-	for _, change := range []func() error{
-		func() error { return unix.Mount("tmpfs", dir, "tmpfs", 0, "") },
-		func() error { return unix.Mount("", dir, "", unix.MS_REMOUNT|unix.MS_BIND|unix.MS_RDONLY, "") },
-		func() error { return unix.Unmount(dir, 0) },
-	} {
+	// A watcher may subscribe after a change, so there are several. The first one that it sees triggers it.
+	nudge := newRoot(t)
+	await.That(t, "all watchers are triggered", func() bool {
+		command(t, "mount", "-o", "remount,bind,rw", nudge)
 		mu.Lock()
-		clear(triggered)
-		mu.Unlock()
-		if err := change(); err != nil {
-			t.Fatal(err)
-		}
-		await.That(t, "all watchers are triggered", func() bool {
-			mu.Lock()
-			defer mu.Unlock()
-			if len(triggered) < 3 {
-				// A watcher may have subscribed after the change, so cause another one.
-				mu.Unlock()
-				command(t, "mount", "-o", "remount,bind,rw", nudge)
-				mu.Lock()
-			}
-			return len(triggered) == 3
-		})
-	}
+		defer mu.Unlock()
+		return len(triggered) == 3
+	})
+	mu.Lock()
+	clear(triggered)
+	mu.Unlock()
+	newDisk(t)
+	await.That(t, "a new disk triggers the filesystems check", func() bool {
+		mu.Lock()
+		defer mu.Unlock()
+		return triggered[1] > 0
+	})
 	cancel()
 	watching.Wait()
 }

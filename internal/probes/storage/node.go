@@ -2,13 +2,16 @@ package storage
 
 import (
 	"context"
+	"path"
 	"slices"
 	"sync"
-	"sync/atomic"
 	"time"
+
+	"github.com/moby/sys/mountinfo"
 
 	"github.com/fettle-dev/fettle/internal/health"
 	"github.com/fettle-dev/fettle/internal/host/blockdev"
+	"github.com/fettle-dev/fettle/internal/host/fstab"
 	"github.com/fettle-dev/fettle/internal/probes"
 	"github.com/fettle-dev/fettle/internal/probes/inventory"
 	"github.com/fettle-dev/fettle/internal/probes/kernellog"
@@ -19,6 +22,7 @@ import (
 const (
 	DataDiskFailed         = "DataDiskFailed"
 	DataFilesystemFailed   = "DataFilesystemFailed"
+	DataFilesystemMissing  = "DataFilesystemMissing"
 	SystemDiskFailed       = "SystemDiskFailed"
 	SystemFilesystemFailed = "SystemFilesystemFailed"
 	SystemFilesystemFull   = "SystemFilesystemFull"
@@ -34,11 +38,12 @@ const (
 
 // nodeReasons is part of the public API. It is ordered by priority.
 var nodeReasons = reasons.Table{
-	{Name: DataDiskFailed, Severity: reasons.Fatal, Class: reasons.Broken, Description: "a disk under the kubelet's directory or the images has vanished or fails writes; the fault lasts until the filesystem is mounted and writable again, or until a release", Diagnosis: diskDiagnosis, Action: diskAction},
+	{Name: DataDiskFailed, Severity: reasons.Fatal, Class: reasons.Broken, Description: "a disk under the kubelet's directory or the images has vanished, or fails reads or writes; the fault lasts until the filesystem is mounted and writable again, or until a release", Diagnosis: diskDiagnosis, Action: diskAction},
 	{Name: DataFilesystemFailed, Severity: reasons.Fatal, Class: reasons.NotHardware, Closes: true, Description: "the filesystem of the kubelet's directory or the images rejects writes or is shut down; the fault lasts until it is mounted and writable again, or until a release", Diagnosis: fsDiagnosis, Remedy: reasons.Reboot(fsRemedy), Action: fsAction},
-	{Name: SystemDiskFailed, Severity: reasons.Fatal, Class: reasons.NeedsService, Description: "a disk under the root, the pods' logs or the runtime's state has vanished or fails writes, but holds neither the kubelet's directory nor the images", Diagnosis: diskDiagnosis, Action: diskAction},
+	{Name: SystemDiskFailed, Severity: reasons.Fatal, Class: reasons.NeedsService, Description: "a disk under the root, the pods' logs or the runtime's state has vanished, or fails reads or writes, but holds neither the kubelet's directory nor the images", Diagnosis: diskDiagnosis, Action: diskAction},
 	{Name: SystemFilesystemFailed, Severity: reasons.Fatal, Class: reasons.NotHardware, Closes: true, Description: "the filesystem of the root, the pods' logs or the runtime's state rejects writes or is shut down, or a write to any of the node's filesystems hangs for five minutes", Diagnosis: fsDiagnosis, Remedy: reasons.Reboot(fsRemedy), Action: fsAction},
-	{Name: SystemFilesystemFull, Severity: reasons.Fatal, Class: reasons.NotHardware, Closes: true, Description: "the filesystem of the root, the pods' logs or the runtime's state has no space or inodes left, and the kubelet does not manage it", Action: "find what fills the filesystem (du -x), and remove it"},
+	{Name: SystemFilesystemFull, Severity: reasons.Fatal, Class: reasons.NotHardware, Closes: true, Description: "the filesystem of the root, the pods' logs or the runtime's state has no space or inodes left, and the kubelet does not manage it; or any of the node's filesystems shows free space that its thin pool or disk lacks", Action: "find what fills the filesystem (du -x) and remove it, or extend the thin pool"},
+	{Name: DataFilesystemMissing, Severity: reasons.Fatal, Class: reasons.NotHardware, Closes: true, Description: "the filesystem that held the kubelet's directory or the images before a reboot is still in fstab, but has not been mounted since", Action: "find the cause in the journal of its mount unit, and mount it; or delete its line in fstab"},
 	unreadable,
 }
 
@@ -54,7 +59,7 @@ var Node = probes.Define(probes.Kind{
 	Description: "Checks that the local filesystems of the root, the kubelet, the pods' logs, and the runtime's images and state accept writes. Remembers the disks under them, also through RAID and LVM.",
 	Reads:       "the mount table, the disks in /sys, and the kernel log",
 	Needs:       "the host's root, /proc and /sys",
-	Costs:       "on each filesystem, one synchronous write of 4 KiB to a file without a name",
+	Costs:       "on each filesystem, a synchronous write and a read of 4 KiB, in a child process; none on a host with kernel.hung_task_panic",
 	Reasons:     nodeReasons,
 	Interval:    60 * time.Second,
 	Timeout:     10 * time.Second,
@@ -64,37 +69,27 @@ var Node = probes.Define(probes.Kind{
 
 type nodeProbe struct {
 	env    probes.Env
-	log    kernellog.WriteErrors
+	log    kernellog.DiskErrors
 	tester *tester
 	// known is the result of the last run, or of the last agent.
 	known []inventory.Filesystem
-	// mountsChanged and kernelLogged are the causes of the next run.
-	mountsChanged, kernelLogged atomic.Bool
+	watch mountWatch
 }
 
 func newNodeProbe(env probes.Env) *nodeProbe {
 	return &nodeProbe{
-		env: env, log: kernellog.NewWriteErrors(env.KernelLog, nodeCheck), known: env.Inventory.Filesystems(),
-		tester: &tester{host: env.Host, stateDir: env.StateDir, write: tryWriting},
+		env: env, log: kernellog.NewDiskErrors(env.KernelLog, nodeCheck), known: env.Inventory.Filesystems(),
+		tester: &tester{env: env, write: tryWriting},
 	}
 }
 
-// Watch triggers a run when the kernel logs a failed write, and when the mounts change.
+// Watch triggers a run when the kernel logs a failure, and when the node's mounts change.
 func (p *nodeProbe) Watch(ctx context.Context, trigger func()) {
-	because := func(cause *atomic.Bool) func() {
-		return func() {
-			cause.Store(true)
-			trigger()
-		}
-	}
 	var wg sync.WaitGroup
-	wg.Go(func() { p.log.Watch(ctx, because(&p.kernelLogged)) })
-	watchMounts(ctx, p.env.Host, because(&p.mountsChanged))
+	wg.Go(func() { p.log.Watch(ctx, trigger) })
+	p.watch.run(ctx, p.env.Host, trigger)
 	wg.Wait()
 }
-
-// recentTest is how long a passing test counts for the runs that mounts cause, because every pod has some.
-const recentTest = 30 * time.Second
 
 func (p *nodeProbe) Run(ctx context.Context) health.Result {
 	t, err := hostMountTable(p.env.Host)
@@ -102,28 +97,49 @@ func (p *nodeProbe) Run(ctx context.Context) health.Result {
 		return probes.ResultFor(nodeReasons, Unreadable, "%v", err)
 	}
 	p.forgetReleased()
-	p.tester.maxAge = 0
-	if mounts, logged := p.mountsChanged.Swap(false), p.kernelLogged.Swap(false); mounts && !logged {
-		p.tester.maxAge = recentTest
-	}
-	mounted := p.tester.test(ctx, findOwnMounts(p.env.Host, t, p.known), p.known)
+	own, paths := findOwnMounts(p.env.Host, t, p.known)
+	p.watch.follow(paths...)
+	mounted := p.tester.test(ctx, own, p.known)
+	p.markStarved(ctx, mounted)
 	facts := p.readFacts(ctx, mounted)
 	p.known = rememberDisks(p.known, mounted, facts)
 	p.env.Inventory.SetFilesystems(p.known)
 	if len(mounted) == 0 && len(p.known) == 0 {
 		return probes.NotApplicable("the node has no writable local filesystem")
 	}
-	return evaluateNode(p.known, mounted, facts.writeErrors)
+	return evaluateNode(p.known, mounted, facts.ioErrors)
+}
+
+// markStarved sets the state of the mounts on devices that the kernel reports as out of space. The test's write can succeed there,
+// because it gets the same block each time. It can also hang or fail, which no reboot would cure.
+func (p *nodeProbe) markStarved(ctx context.Context, mounted []ownMount) {
+	p.log.OutOfSpace(ctx, func(device string) (isUsed bool) {
+		if dir, err := p.env.Host.Resolve("/sys/dev/block/" + device); err == nil { // a pool is named by its number
+			device = path.Base(dir)
+		}
+		for i, m := range mounted {
+			if len(blockdev.MountedFrom(p.env.Host, []*mountinfo.Info{m.Info}, device)) > 0 {
+				mounted[i].state = starved
+				mounted[i].detail = starvedDetail
+				isUsed = true
+			}
+		}
+		return isUsed
+	})
 }
 
 func (p *nodeProbe) forgetReleased() {
 	released := p.env.Replacements.Take(nodeCheck)
-	p.known = slices.Clone(p.known)
+	p.known = slices.DeleteFunc(slices.Clone(p.known), func(f inventory.Filesystem) bool {
+		return !slices.ContainsFunc(f.Disks, hasFailed) && slices.Contains(released, probes.ReleasedPart(f.Mountpoint))
+	})
 	for i, f := range p.known {
-		p.known[i].Failed = f.Failed && !slices.Contains(released, probes.ReleasedPart(f.Mountpoint))
 		p.known[i].Disks = slices.DeleteFunc(slices.Clone(f.Disks), func(d inventory.Disk) bool {
 			return d.Failure != "" && slices.Contains(released, probes.ReleasedPart(d.Address))
 		})
+		if len(p.known[i].Disks) < len(f.Disks) { // the node runs without this filesystem
+			p.known[i].HoldsData = slices.ContainsFunc(p.known[i].Disks, hasFailed) && f.HoldsData
+		}
 	}
 }
 
@@ -135,10 +151,9 @@ func (p *nodeProbe) readFacts(ctx context.Context, mounted []ownMount) diskFacts
 	unmounted := slices.DeleteFunc(slices.Clone(p.known), func(f inventory.Filesystem) bool { return !isUnmounted(f) })
 	if len(unmounted) > 0 {
 		facts.present = blockdev.Present(host)
-		fstab, _ := host.ReadFile("/etc/fstab") // no mount is then expected
-		facts.fstab = parseFstab(string(fstab))
+		facts.fstab = fstab.Read(host)
 	}
-	facts.writeErrors = p.log.ByDevice(ctx, func(device string) bool {
+	facts.ioErrors = p.log.ByDevice(ctx, func(device string) bool {
 		wasInUse := func(f inventory.Filesystem) bool {
 			return slices.ContainsFunc(f.Disks, func(d inventory.Disk) bool { return d.Has(device) })
 		}

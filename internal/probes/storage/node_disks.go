@@ -9,20 +9,22 @@ import (
 
 	"github.com/fettle-dev/fettle/internal/health"
 	"github.com/fettle-dev/fettle/internal/host/blockdev"
+	"github.com/fettle-dev/fettle/internal/host/fstab"
 	"github.com/fettle-dev/fettle/internal/probes/inventory"
 )
 
 // diskFacts are the inputs of rememberDisks besides the mounts.
 type diskFacts struct {
 	bootID string
-	// writeErrors has a line of the kernel log for each block device that has failed writes since it last worked.
-	writeErrors map[string]health.LogLine
+	// ioErrors has a line of the kernel log for each block device that has failed reads or writes since it last worked.
+	ioErrors map[string]health.LogLine
 	// present and fstab are read only if a known filesystem is not mounted.
 	present []blockdev.Member
-	fstab   []fstabEntry
+	fstab   []fstab.Entry
 }
 
-// rememberDisks returns the node's filesystems with their disks. One that is no longer in use stays only if it or a disk has failed.
+// rememberDisks returns the node's filesystems with their disks. One that is no longer in use stays only if it or a disk has failed,
+// or if it has failed to mount.
 func rememberDisks(known []inventory.Filesystem, mounted []ownMount, facts diskFacts) (all []inventory.Filesystem) {
 	for _, m := range mounted {
 		var last inventory.Filesystem
@@ -40,8 +42,12 @@ func rememberDisks(known []inventory.Filesystem, mounted []ownMount, facts diskF
 	}
 	for _, f := range known {
 		if findMount(mounted, f.Mountpoint) == nil {
-			f.Disks = facts.failedDisksOf(f)
-			f.Failed = f.Failed && len(f.Disks) == 0
+			failed := facts.failedDisksOf(f)
+			isMissingSinceBoot := f.HoldsData && f.BootID != facts.bootID && facts.expects(f) && !slices.ContainsFunc(f.Disks, hasFailed)
+			if len(failed) > 0 || !isMissingSinceBoot {
+				f.Disks = failed
+			}
+			f.Failed = f.Failed && len(failed) == 0
 			all = append(all, f)
 		}
 	}
@@ -68,7 +74,7 @@ func (facts diskFacts) disksUnder(m ownMount, last []inventory.Disk) (disks []in
 		case member.State == blockdev.Offline:
 			d.Failure = inventory.Offline
 		case m.state != dead:
-		case member.State == blockdev.WriteProtected, facts.hasWriteErrors(member.Disk), hasFailed(before):
+		case member.State == blockdev.WriteProtected, facts.hasIOErrors(member.Disk), hasFailed(before):
 			d.Failure = inventory.WritesFailed
 		}
 		disks = append(disks, d)
@@ -88,13 +94,13 @@ func isMember(known inventory.Disk, member blockdev.Member) bool {
 // A disk that worked until then has failed if it has left use with errors, or if a reboot has lost it while fstab expects it.
 // A failed one is forgotten when an array or a volume group is built on its successor.
 func (facts diskFacts) failedDisksOf(f inventory.Filesystem) (failed []inventory.Disk) {
-	isExpected := slices.ContainsFunc(facts.fstab, func(e fstabEntry) bool { return e.mountpoint == f.Mountpoint && !e.has("noauto") })
+	isExpected := facts.expects(f)
 	for _, d := range f.Disks {
 		isPresent := slices.ContainsFunc(facts.present, func(p blockdev.Member) bool { return p.Is(d.Disk) })
 		successor := slices.IndexFunc(facts.present, func(p blockdev.Member) bool { return p.Address == d.Address })
 		switch {
 		case hasFailed(d):
-		case f.BootID == facts.bootID && facts.hasWriteErrors(d.Disk):
+		case f.BootID == facts.bootID && facts.hasIOErrors(d.Disk):
 			d.Failure = inventory.WritesFailed
 		case f.BootID != facts.bootID && isExpected && !isPresent && successor < 0:
 			d.Failure = inventory.Vanished
@@ -113,8 +119,13 @@ func (facts diskFacts) failedDisksOf(f inventory.Filesystem) (failed []inventory
 	return failed
 }
 
-func (facts diskFacts) hasWriteErrors(d blockdev.Disk) bool {
-	return len(linesAbout(d, facts.writeErrors)) > 0
+// expects reports whether fstab has a filesystem mounted at boot.
+func (facts diskFacts) expects(f inventory.Filesystem) bool {
+	return slices.ContainsFunc(facts.fstab, func(e fstab.Entry) bool { return e.Mountpoint == f.Mountpoint && !e.Has("noauto") })
+}
+
+func (facts diskFacts) hasIOErrors(d blockdev.Disk) bool {
+	return len(linesAbout(d, facts.ioErrors)) > 0
 }
 
 func linesAbout(d blockdev.Disk, byDevice map[string]health.LogLine) (lines []health.LogLine) {
@@ -126,10 +137,10 @@ func linesAbout(d blockdev.Disk, byDevice map[string]health.LogLine) (lines []he
 	return lines
 }
 
-var failureTexts = map[inventory.Failure]string{inventory.Vanished: "is missing", inventory.Offline: "is offline", inventory.WritesFailed: "has failed writes"}
+var failureTexts = map[inventory.Failure]string{inventory.Vanished: "is missing", inventory.Offline: "is offline", inventory.WritesFailed: "has failed reads or writes"}
 
 // evaluateNode returns the result of the node-storage check. A failed disk stands for its filesystem.
-func evaluateNode(known []inventory.Filesystem, mounted []ownMount, writeErrors map[string]health.LogLine) health.Result {
+func evaluateNode(known []inventory.Filesystem, mounted []ownMount, ioErrors map[string]health.LogLine) health.Result {
 	const hint = "; mount the filesystem again, or run: " + health.ClearFaultsCommand + " " + nodeCheck
 	found := findings{}
 	lines := map[string][]health.LogLine{}
@@ -141,8 +152,12 @@ func evaluateNode(known []inventory.Filesystem, mounted []ownMount, writeErrors 
 			diskReason, ownReason = DataDiskFailed, DataFilesystemFailed
 		}
 		isMounted := findMount(mounted, f.Mountpoint) != nil
-		if f.Failed && !isMounted {
+		switch {
+		case isMounted:
+		case f.Failed:
 			found.add(ownReason, f.Mountpoint, f.Mountpoint+" has rejected writes, and is no longer in use"+hint)
+		case !slices.ContainsFunc(f.Disks, hasFailed):
+			found.add(DataFilesystemMissing, f.Mountpoint, f.Mountpoint+" has not been mounted since the boot"+hint)
 		}
 		for _, d := range f.Disks {
 			if !hasFailed(d) {
@@ -153,7 +168,7 @@ func evaluateNode(known []inventory.Filesystem, mounted []ownMount, writeErrors 
 				detail += hint
 			}
 			found.add(diskReason, d.Address, detail)
-			lines[diskReason] = append(lines[diskReason], linesAbout(d.Disk, writeErrors)...)
+			lines[diskReason] = append(lines[diskReason], linesAbout(d.Disk, ioErrors)...)
 			isObserved[diskReason] = isObserved[diskReason] || isMounted
 			isExplained[f.Mountpoint] = true
 		}
@@ -179,7 +194,7 @@ func (m ownMount) reason() string {
 		return DataFilesystemFailed
 	case m.state == dead, m.state == hanging:
 		return SystemFilesystemFailed
-	case m.state == full && !m.holdsData:
+	case m.state == full && !m.holdsData, m.state == starved:
 		return SystemFilesystemFull
 	case m.state == untested:
 		return Unreadable

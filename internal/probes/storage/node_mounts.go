@@ -9,6 +9,7 @@ import (
 
 	"github.com/moby/sys/mountinfo"
 
+	"github.com/fettle-dev/fettle/internal/host/blockdev"
 	"github.com/fettle-dev/fettle/internal/host/hostfs"
 	"github.com/fettle-dev/fettle/internal/host/hostlayout"
 	"github.com/fettle-dev/fettle/internal/probes/inventory"
@@ -23,6 +24,8 @@ type ownMount struct {
 	holdsData bool
 	// isFormer is true if it is only remembered.
 	isFormer bool
+	// hasFailed is true if it is remembered with a failed disk.
+	hasFailed bool
 	testResult
 }
 
@@ -35,7 +38,8 @@ func findMount(mounts []ownMount, mountpoint string) *ownMount {
 
 // findOwnMounts returns the node's own local mounts. While a directory cannot be located, it adds those of known that are still
 // there: a runtime that has stopped no longer shows its directories, and a filesystem that is shut down fails every lookup.
-func findOwnMounts(host *hostfs.Root, t table, known []inventory.Filesystem) []ownMount {
+// paths are the resolved directories.
+func findOwnMounts(host *hostfs.Root, t table, known []inventory.Filesystem) (own []ownMount, paths []string) {
 	f := mountFinder{host: host, table: t, known: known, dataDevices: map[string]bool{}}
 	dirs := hostlayout.ReadDirs(host)
 	for _, dir := range append([]string{dirs.Kubelet}, dirs.Images...) {
@@ -49,15 +53,19 @@ func findOwnMounts(host *hostfs.Root, t table, known []inventory.Filesystem) []o
 	}
 	current := len(f.own)
 	for _, last := range known {
+		f.paths = append(f.paths, last.Mountpoint)
 		if m := t.at(last.Mountpoint); m != nil && isMountedWritable(m) && (f.hasFailed || len(dirs.Images) == 0) {
 			f.add(m, last.HoldsData && findMount(f.own, m.Mountpoint) == nil)
 		}
 	}
 	for i := range f.own {
-		f.own[i].holdsData = f.dataDevices[deviceOf(f.own[i].Info)]
+		f.own[i].holdsData = f.dataDevices[blockdev.NumberOf(f.own[i].Info)]
 		f.own[i].isFormer = i >= current
+		f.own[i].hasFailed = slices.ContainsFunc(known, func(k inventory.Filesystem) bool {
+			return k.Mountpoint == f.own[i].Mountpoint && slices.ContainsFunc(k.Disks, hasFailed)
+		})
 	}
-	return f.own
+	return f.own, f.paths
 }
 
 // mountFinder collects the node's own mounts.
@@ -67,6 +75,7 @@ type mountFinder struct {
 	known []inventory.Filesystem
 
 	own         []ownMount
+	paths       []string
 	dataDevices map[string]bool
 	// hasFailed is true if the links in a directory could not be followed.
 	hasFailed bool
@@ -75,11 +84,13 @@ type mountFinder struct {
 // holding returns the mount that holds a directory, or nil if that is empty or does not exist.
 func (f *mountFinder) holding(dir string) *mountinfo.Info {
 	if _, err := f.host.Stat(dir); dir == "" || errors.Is(err, fs.ErrNotExist) {
+		f.paths = append(f.paths, dir)
 		return nil
 	}
 	resolved, err := f.host.Resolve(dir)
 	f.hasFailed = f.hasFailed || err != nil
-	return innermost(f.table.mounts, cmp.Or(resolved, dir))
+	f.paths = append(f.paths, cmp.Or(resolved, dir))
+	return blockdev.Innermost(f.table.mounts, cmp.Or(resolved, dir))
 }
 
 // add adds a mount, which may be nil.
@@ -87,7 +98,7 @@ func (f *mountFinder) add(m *mountinfo.Info, holdsData bool) {
 	if m == nil || mayHang(m.FSType) {
 		return
 	}
-	f.dataDevices[deviceOf(m)] = f.dataDevices[deviceOf(m)] || holdsData
+	f.dataDevices[blockdev.NumberOf(m)] = f.dataDevices[blockdev.NumberOf(m)] || holdsData
 	if findMount(f.own, m.Mountpoint) == nil {
 		f.own = append(f.own, ownMount{Info: m, readOnly: f.table.readOnlyOption(m)})
 	}

@@ -3,6 +3,7 @@ package storage
 import (
 	"context"
 	"fmt"
+	"io/fs"
 	"log/slog"
 	"maps"
 	"os"
@@ -18,6 +19,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/health"
 	"github.com/fettle-dev/fettle/internal/host/kmsg"
 	"github.com/fettle-dev/fettle/internal/probes"
+	"github.com/fettle-dev/fettle/internal/probes/fsworker/server"
 	"github.com/fettle-dev/fettle/internal/probes/inventory"
 	"github.com/fettle-dev/fettle/test/must"
 )
@@ -136,7 +138,7 @@ func (h *diskHost) run() {
 	defer h.env.KernelLog.Close()
 	h.env.Inventory = inventory.Open(h.env.StateDir, h.host, log)
 	h.probe = newNodeProbe(h.env)
-	h.probe.tester.write = func(dir, _ string) (writeState, error) {
+	h.probe.tester.write = func(_ probes.Env, dir string) (writeState, error) {
 		if err := h.errors[path.Join("/", strings.TrimPrefix(dir, h.dir))]; err != nil {
 			return stateAfter(err), err
 		}
@@ -339,6 +341,43 @@ func TestNodeStorage(t *testing.T) {
 			h.reboot()
 			h.pull("nvme1n1")
 			h.insert(1, "NEW")
+			h.expect(DataFilesystemMissing + " " + imageDir + " remembered")
+			h.mount("nvme1n1", imageDir)
+			h.expect(healthy)
+		},
+		"the filesystem of the images does not mount at boot": func(h *diskHost) {
+			h.mount("nvme1n1", imageDir)
+			for range 2 {
+				h.reboot()
+				h.expect(DataFilesystemMissing + " " + imageDir + " remembered")
+			}
+			h.env.Replacements.Add(probes.ReleasedPart(imageDir))
+			h.expect(healthy)
+			h.expect(healthy)
+		},
+		"a filesystem that did not mount leaves fstab": func(h *diskHost) {
+			h.mount("nvme1n1", imageDir)
+			h.reboot()
+			h.run()
+			h.remove("/etc/fstab")
+			h.expect(healthy)
+		},
+		"a thin pool is full, which also stops the filesystem": func(h *diskHost) {
+			h.stack("dm-0", "pool", "nvme1n1")
+			h.stack("dm-1", "thin", "dm-0")
+			h.mount("dm-1", kubeletDir)
+			h.log = []string{"device-mapper: thin: " + numberOf("dm-0") + ": switching pool to out-of-data-space (queue IO) mode"}
+			h.expect(SystemFilesystemFull + " " + kubeletDir)
+			h.errors[kubeletDir] = unix.EROFS
+			h.expect(SystemFilesystemFull + " " + kubeletDir)
+			delete(h.errors, kubeletDir)
+			h.log = append(h.log, "device-mapper: thin: "+numberOf("dm-0")+": switching pool to write mode")
+			h.expect(healthy)
+		},
+		"the thin pool of a pod's volume is full": func(h *diskHost) {
+			h.stack("dm-0", "pool", "nvme1n1")
+			h.mount("dm-0", kubeletDir+"/pods/1/volumes/a/b")
+			h.log = []string{"device-mapper: thin: " + numberOf("dm-0") + ": switching pool to out-of-data-space (queue IO) mode"}
 			h.expect(healthy)
 		},
 		"a disk leaves use without errors": func(h *diskHost) {
@@ -413,7 +452,7 @@ func TestSlowWriteCountsAfterFiveMinutes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := newNodeProbe(probes.Env{Host: h.host})
 		thawed := make(chan struct{})
-		p.tester.write = func(string, string) (writeState, error) {
+		p.tester.write = func(probes.Env, string) (writeState, error) {
 			<-thawed
 			return writable, nil
 		}
@@ -434,10 +473,74 @@ func TestSlowWriteCountsAfterFiveMinutes(t *testing.T) {
 	})
 }
 
-func TestWriteLeavesNoFile(t *testing.T) {
-	dir := t.TempDir()
-	state, err := tryWriting(dir, "")
-	if entries, _ := os.ReadDir(dir); state != writable || err != nil || len(entries) > 0 {
-		t.Errorf("got the state %d, %v, and the files %v", state, err, entries)
+// writingFiles is a prober whose write checks end with err.
+type writingFiles struct {
+	probes.Files
+	err   func(dir string) error
+	calls int
+}
+
+func (f *writingFiles) WriteCheck(_ context.Context, dir string) error {
+	f.calls++
+	return f.err(dir)
+}
+
+func TestResultsOfTheWriteTest(t *testing.T) {
+	fails := func(step string, errno error) func(string) error {
+		return func(dir string) error { return &fs.PathError{Op: step, Path: dir, Err: errno} }
 	}
+	for name, tc := range map[string]struct {
+		err  func(string) error
+		want writeState
+	}{
+		"it passes":                     {func(string) error { return nil }, writable},
+		"the sync fails":                {fails("sync a file in", unix.EIO), dead},
+		"the read fails":                {fails(server.ReadStep, unix.EIO), readFailed},
+		"the agent may not write":       {fails(server.CreateStep, unix.EACCES), writable},
+		"no process can start":          {func(string) error { return unix.EAGAIN }, writable},
+		"no space, although df has it":  {fails("sync a file in", unix.ENOSPC), starved},
+		"the directory's quota is used": {fails("write a file in", unix.EDQUOT), full},
+	} {
+		s := newSysfs(t)
+		if got, err := tryWriting(probes.Env{Host: s.host, Files: &writingFiles{err: tc.err}}, "/dev"); got != tc.want {
+			t.Errorf("%s: got the state %d and %v, want %d", name, got, err, tc.want)
+		}
+	}
+}
+
+func TestHostThatPanicsForHungTasksGetsNoWrite(t *testing.T) {
+	for setting, want := range map[string]int{"0": 2, "1": 0} {
+		s := newSysfs(t)
+		s.set("proc/sys/kernel", "hung_task_panic", setting)
+		s.set("proc/1", "mountinfo", "1 0 0:1 / / rw - btrfs /dev/sda1 rw")
+		files := &writingFiles{Files: failingStatfs{}, err: func(string) error { return nil }}
+		env := probes.Env{Host: s.host, Files: files}
+		Node.Build(env, Node.NewOptions()).Run(t.Context())
+		Mount.Build(env, &MountOptions{Path: "/", WriteCheck: true}).Run(t.Context())
+		if files.calls != want {
+			t.Errorf("with hung_task_panic=%s: %d writes, want %d", setting, files.calls, want)
+		}
+	}
+}
+
+func TestFailedReadsCountOnlyIfTheyLast(t *testing.T) {
+	h := newDiskHost(t)
+	h.run()
+	synctest.Test(t, func(t *testing.T) {
+		p := newNodeProbe(probes.Env{Host: h.host})
+		for _, step := range []struct {
+			after time.Duration
+			state writeState
+			want  string
+		}{
+			{0, readFailed, healthy}, {15 * time.Second, readFailed, healthy}, {15 * time.Second, writable, healthy},
+			{time.Minute, readFailed, healthy}, {time.Minute, readFailed, DataFilesystemFailed}, {time.Minute, writable, healthy},
+		} {
+			time.Sleep(step.after)
+			p.tester.write = func(probes.Env, string) (writeState, error) { return step.state, unix.EIO }
+			if got := p.Run(t.Context()); got.Reason != step.want {
+				t.Errorf("%+v: got %+v", step, got)
+			}
+		}
+	})
 }

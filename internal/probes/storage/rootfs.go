@@ -4,13 +4,17 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"io/fs"
 	"slices"
 	"strings"
 	"time"
 
+	"golang.org/x/sys/unix"
+
 	"github.com/fettle-dev/fettle/internal/health"
 	"github.com/fettle-dev/fettle/internal/host/blockdev"
+	"github.com/fettle-dev/fettle/internal/host/fstab"
 	"github.com/fettle-dev/fettle/internal/host/hostfs"
 	"github.com/fettle-dev/fettle/internal/host/hostlayout"
 	"github.com/fettle-dev/fettle/internal/probes"
@@ -38,7 +42,7 @@ type RootOptions struct {
 // RootFilesystem is the "root-filesystem" check. It verifies that the host's root filesystem is writable and has free
 // space and inodes.
 //
-// Space and inodes come from statfs. The read-only state comes from a mount table; see mountOf. Besides "ro", the check
+// Space and inodes come from statfs. The read-only state comes from a mount table; see hostMountTable. Besides "ro", the check
 // recognizes "emergency_ro" and "shutdown", which newer kernels show instead for an ext4 that stopped accepting writes
 // after an error.
 //
@@ -73,6 +77,7 @@ type rootProbe struct {
 	files probes.Files
 	RootOptions
 	usageLevels
+	watch mountWatch
 	// dataLevels holds the levels of the data filesystems, keyed by the first directory on each.
 	dataLevels map[string]*usageLevels
 	// hungSince holds, by directory, when statfs stopped returning in time.
@@ -80,21 +85,28 @@ type rootProbe struct {
 }
 
 // Watch triggers a run when a filesystem is mounted or remounted.
-func (p *rootProbe) Watch(ctx context.Context, trigger func()) { watchMounts(ctx, p.host, trigger) }
+func (p *rootProbe) Watch(ctx context.Context, trigger func()) { p.watch.run(ctx, p.host, trigger) }
 
 func (p *rootProbe) Run(ctx context.Context) health.Result {
-	path, at, err := p.locate(p.Path)
+	t, err := hostMountTable(p.host)
 	if err != nil {
 		return probes.ResultFor(rootReasons, Unreadable, "%v", err)
 	}
-	result := p.checkRoot(ctx, path, at)
+	path, at, err := p.locate(t, p.Path)
+	if err != nil {
+		return probes.ResultFor(rootReasons, Unreadable, "%v", err)
+	}
+	paths := []string{path}
+	defer func() { p.watch.follow(paths...) }()
+	result := p.checkRoot(ctx, t, path, at)
 	if p.Path != "/" {
 		return result
 	}
 	seen := []uint64{at.device}
 	known, guessed := hostlayout.ReadDirs(p.host).Data()
 	for i, dir := range slices.Concat(known, guessed) {
-		path, at, err := p.locate(dir)
+		path, at, err := p.locate(t, dir)
+		paths = append(paths, cmp.Or(path, dir))
 		if errors.Is(err, fs.ErrNotExist) || err == nil && (slices.Contains(seen, at.device) || at.readOnly != "") {
 			continue // the filesystems check reports a read-only data filesystem
 		}
@@ -118,15 +130,33 @@ func (p *rootProbe) Run(ctx context.Context) health.Result {
 // milderReasons replace the fatal reasons for a directory that was only guessed.
 var milderReasons = map[string]string{SpaceExhausted: SpaceLow, InodesExhausted: InodesLow, Hung: Unresponsive}
 
-// locate resolves a host path and finds its mount.
-func (p *rootProbe) locate(name string) (path string, at mount, err error) {
-	if path, err = p.host.Resolve(name); err == nil {
-		at, err = mountOf(p.host, path)
-	}
-	return path, at, err
+// mount holds the properties of a mount that the check uses.
+type mount struct {
+	fsType string
+	// readOnly is the option that prevents writes, or "" if there is none.
+	readOnly string
+	// writableMount is true if the mount has the option rw, regardless of its filesystem's state.
+	writableMount bool
+	device        uint64
 }
 
-func (p *rootProbe) checkRoot(ctx context.Context, path string, at mount) health.Result {
+// locate resolves a host path and finds its mount.
+func (p *rootProbe) locate(t table, name string) (path string, at mount, err error) {
+	if path, err = p.host.Resolve(name); err != nil {
+		return "", mount{}, err
+	}
+	var st unix.Stat_t
+	if err := unix.Stat(p.host.Path(path), &st); err != nil {
+		return path, mount{}, &fs.PathError{Op: "stat", Path: path, Err: err}
+	}
+	m := blockdev.Innermost(t.mounts, path)
+	if m == nil || !hasDevice(m, st.Dev) {
+		return path, mount{}, fmt.Errorf("the mount table %s does not show %s", t.file, path)
+	}
+	return path, mount{fsType: m.FSType, readOnly: t.readOnlyOption(m), writableMount: isMountedWritable(m), device: st.Dev}, nil
+}
+
+func (p *rootProbe) checkRoot(ctx context.Context, t table, path string, at mount) health.Result {
 	switch {
 	case slices.Contains(neverWritable, at.fsType):
 		return probes.NotApplicable("%s is on %s, which is always read-only", p.Path, at.fsType)
@@ -135,7 +165,7 @@ func (p *rootProbe) checkRoot(ctx context.Context, path string, at mount) health
 	case p.ExpectReadOnly:
 		return probes.OK("%s is read-only, as expected", p.Path)
 	}
-	switch byDesign, err := p.readOnlyByDesign(at); {
+	switch byDesign, err := p.readOnlyByDesign(t, at); {
 	case err != nil:
 		return probes.ResultFor(rootReasons, Unreadable, "%s is read-only; cannot determine whether that is intended: %v", p.Path, err)
 	case byDesign:
@@ -147,18 +177,18 @@ func (p *rootProbe) checkRoot(ctx context.Context, path string, at mount) health
 // readOnlyByDesign reports whether the root was mounted read-only on purpose, as on Container-Optimized OS. After an error the
 // kernel changes only the filesystem's options, not the mount's. A host that is designed for it keeps its state on another
 // filesystem, and its fstab does not specify a writable root.
-func (p *rootProbe) readOnlyByDesign(root mount) (bool, error) {
+func (p *rootProbe) readOnlyByDesign(t table, root mount) (bool, error) {
 	if p.Path != "/" || root.readOnly != "ro" || root.writableMount {
 		return false, nil
 	}
-	fstab, err := p.host.ReadFile("/etc/fstab")
+	content, err := p.host.ReadFile("/etc/fstab")
 	if err != nil && !errors.Is(err, fs.ErrNotExist) { // such hosts often have none
 		return false, err
 	}
-	if slices.ContainsFunc(parseFstab(string(fstab)), func(e fstabEntry) bool { return e.mountpoint == "/" && !e.has("ro") }) {
+	if slices.ContainsFunc(fstab.Parse(string(content)), func(e fstab.Entry) bool { return e.Mountpoint == "/" && !e.Has("ro") }) {
 		return false, nil
 	}
-	_, state, err := p.locate("/var/lib")
+	_, state, err := p.locate(t, "/var/lib")
 	return err == nil && state.device != root.device && state.readOnly == "", nil
 }
 

@@ -57,7 +57,7 @@ func TestOnlyALongLocalStatfsHangIsFatal(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			p := &rootProbe{host: newSysfs(t).host, files: failingStatfs{err: tc.err}, hungSince: map[string]time.Time{}}
 			for _, want := range []string{Unresponsive, tc.later} {
-				if got := p.checkRoot(t.Context(), "/", mount{fsType: tc.fsType}); got.Reason != want {
+				if got := p.checkRoot(t.Context(), table{}, "/", mount{fsType: tc.fsType}); got.Reason != want {
 					t.Errorf("%s, %v: got %+v, want %s", tc.fsType, tc.err, got, want)
 				}
 				time.Sleep(probes.HangLimit)

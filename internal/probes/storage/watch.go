@@ -1,29 +1,123 @@
 package storage
 
 import (
+	"bufio"
+	"bytes"
+	"cmp"
 	"context"
 	"fmt"
+	"hash/maphash"
+	"io"
+	"maps"
 	"os"
+	"slices"
+	"strings"
 	"sync"
 	"time"
 
 	"golang.org/x/sys/unix"
 
 	"github.com/fettle-dev/fettle/internal/backoff"
+	"github.com/fettle-dev/fettle/internal/host/blockdev"
+	"github.com/fettle-dev/fettle/internal/host/fstab"
 	"github.com/fettle-dev/fettle/internal/host/hostfs"
 )
 
-// watchRetryInterval is the delay before a failed mount table watch is retried.
-const watchRetryInterval = 10 * time.Second
+const (
+	// watchRetryInterval is the delay before a failed mount table watch is retried.
+	watchRetryInterval = 10 * time.Second
+	// minScanInterval is the least time between two reads of the table. The scheduler starts no runs more often.
+	minScanInterval = time.Second
+)
 
-// watchMounts calls trigger on every mount, unmount or remount on the host, until ctx is done.
-func watchMounts(ctx context.Context, host *hostfs.Root, trigger func()) {
+// mountWatch triggers a check when its mounts change. Every pod has mounts, and most of them concern no check.
+type mountWatch struct {
+	// matters selects further mounts than those that hold paths. It may be nil.
+	matters func(mountpoint, fsType string) bool
+
+	mu    sync.Mutex
+	paths []string
+	// digest is that of the selected lines at the last change, or zero if it is unknown.
+	digest uint64
+}
+
+// follow sets the resolved paths whose mounts the check needs.
+func (m *mountWatch) follow(paths ...string) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if !slices.Equal(paths, m.paths) {
+		m.paths = paths
+		m.digest = 0
+	}
+}
+
+// run calls trigger after a change, until ctx is done.
+func (m *mountWatch) run(ctx context.Context, host *hostfs.Root, trigger func()) {
 	for ctx.Err() == nil {
-		if file, err := tableFile(host); err == nil && watches.subscribe(ctx, file, trigger) == nil {
-			return // ctx is done
+		if t, err := hostMountTable(host); err == nil {
+			s := &subscriber{mountWatch: m, trigger: trigger}
+			if t.selfNamespace {
+				s.root = strings.TrimSuffix(host.Path("/"), "/")
+			}
+			if watches.subscribe(ctx, t.file, s) == nil {
+				return // ctx is done
+			}
 		}
 		backoff.Sleep(ctx, watchRetryInterval)
 	}
+}
+
+// subscriber is a running mountWatch.
+type subscriber struct {
+	*mountWatch
+	trigger func()
+	// root is what precedes the host's paths in the table.
+	root string
+}
+
+func (s *subscriber) selects(mountpoint, fsType string) bool {
+	mountpoint = cmp.Or(strings.TrimPrefix(mountpoint, s.root), "/")
+	holds := func(path string) bool { return blockdev.IsWithin(path, mountpoint) }
+	return slices.ContainsFunc(s.paths, holds) || s.matters != nil && s.matters(mountpoint, fsType)
+}
+
+// notifyChanged triggers the subscribers whose lines in a mount table have changed, and all of them if it cannot be read. It does not
+// keep the table, which can have thousands of lines.
+func notifyChanged(table io.Reader, subscribers []*subscriber) {
+	digests := make([]uint64, len(subscribers))
+	lines := bufio.NewScanner(table)
+	for lines.Scan() {
+		mountpoint, fsType := mountpointAndType(lines.Bytes())
+		for i, s := range subscribers {
+			s.mu.Lock()
+			if s.selects(mountpoint, fsType) {
+				digests[i] += maphash.Bytes(digestSeed, lines.Bytes())
+			}
+			s.mu.Unlock()
+		}
+	}
+	for i, s := range subscribers {
+		s.mu.Lock()
+		changed := lines.Err() != nil || s.digest == 0 || s.digest != digests[i]
+		s.digest = digests[i]
+		s.mu.Unlock()
+		if changed {
+			s.trigger()
+		}
+	}
+}
+
+var digestSeed = maphash.MakeSeed()
+
+// mountpointAndType returns two fields of a line in proc_pid_mountinfo(5), for a tenth of the cost of parsing it.
+func mountpointAndType(line []byte) (mountpoint, fsType string) {
+	var field []byte
+	for range 5 {
+		field, line, _ = bytes.Cut(line, []byte(" "))
+	}
+	_, line, _ = bytes.Cut(line, []byte(" - "))
+	line, _, _ = bytes.Cut(line, []byte(" "))
+	return fstab.Unescape(string(field)), string(line)
 }
 
 // watches shares one watch per mount table among all checks, because each watch blocks a thread.
@@ -36,14 +130,14 @@ type watchRegistry struct {
 
 // watch waits for changes to one mount table.
 type watch struct {
-	triggers map[*func()]bool // guarded by watchRegistry.mu
-	stop     *os.File         // closed when the last subscriber leaves
-	done     chan struct{}
+	subscribers map[*subscriber]bool // guarded by watchRegistry.mu
+	stop        *os.File             // closed when the last subscriber leaves
+	done        chan struct{}
 }
 
-// subscribe calls trigger on each change of the table in file. It returns nil when ctx is done, or an error if the
+// subscribe follows the table in file. It returns nil when ctx is done, or an error if the
 // watch cannot start or stops.
-func (s *watchRegistry) subscribe(ctx context.Context, file string, trigger func()) error {
+func (s *watchRegistry) subscribe(ctx context.Context, file string, one *subscriber) error {
 	s.mu.Lock()
 	w := s.byFile[file]
 	if w == nil {
@@ -54,7 +148,7 @@ func (s *watchRegistry) subscribe(ctx context.Context, file string, trigger func
 		}
 		s.byFile[file] = w
 	}
-	w.triggers[&trigger] = true
+	w.subscribers[one] = true
 	s.mu.Unlock()
 	var err error
 	select {
@@ -64,8 +158,8 @@ func (s *watchRegistry) subscribe(ctx context.Context, file string, trigger func
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	delete(w.triggers, &trigger)
-	if len(w.triggers) == 0 && s.byFile[file] == w {
+	delete(w.subscribers, one)
+	if len(w.subscribers) == 0 && s.byFile[file] == w {
 		delete(s.byFile, file)
 		w.stop.Close()
 	}
@@ -83,28 +177,26 @@ func (s *watchRegistry) start(file string) (*watch, error) {
 		release()
 		return nil, err
 	}
-	w := &watch{triggers: map[*func()]bool{}, stop: stop, done: make(chan struct{})}
+	w := &watch{subscribers: map[*subscriber]bool{}, stop: stop, done: make(chan struct{})}
 	go func() {
 		defer close(w.done)
 		defer stopped.Close()
 		defer release()
 		for waitForChange(fd, int(stopped.Fd())) {
-			s.notify(w)
+			s.notify(w, file)
+			time.Sleep(minScanInterval)
 		}
 	}()
 	return w, nil
 }
 
-func (s *watchRegistry) notify(w *watch) {
+func (s *watchRegistry) notify(w *watch, file string) {
 	s.mu.Lock()
-	var triggers []func()
-	for trigger := range w.triggers {
-		triggers = append(triggers, *trigger)
-	}
+	subscribers := slices.Collect(maps.Keys(w.subscribers))
 	s.mu.Unlock()
-	for _, trigger := range triggers {
-		trigger()
-	}
+	table, _ := os.Open(file) // reading nil fails too
+	defer table.Close()
+	notifyChanged(table, subscribers)
 }
 
 // waitForChange blocks until the mount table changes. It returns false if the watch was stopped or failed. The kernel

@@ -49,7 +49,7 @@ const (
 	Ping Op = "ping"
 	// Statfs calls statfs(2).
 	Statfs Op = "statfs"
-	// WriteCheck creates a file in a directory, writes it, syncs it, reads it back and removes it.
+	// WriteCheck creates a temporary file in a directory, writes it, syncs it, and reads it back from the disk.
 	WriteCheck Op = "writeCheck"
 	// Read stats a path under Root and reads up to Most bytes if it is a regular file. Symlinks are resolved relative
 	// to Root.

@@ -1,14 +1,17 @@
 package storage
 
 import (
-	"errors"
 	"os"
+	"strings"
 	"testing"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/fettle-dev/fettle/internal/host/blockdev"
+	"github.com/fettle-dev/fettle/test/must"
 )
 
-func TestViewFind(t *testing.T) {
+func TestMountOfAPath(t *testing.T) {
 	for _, tc := range []struct {
 		name, fixture, path string
 		major, minor        uint32
@@ -30,32 +33,42 @@ func TestViewFind(t *testing.T) {
 		{name: "same option in the host's namespace", fixture: "mountinfo-6.1-container-host-ro", path: "/host", major: 254, minor: 1, want: mount{fsType: "ext4", readOnly: "ro"}},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
-			v := mountView{path: tc.path, selfNamespace: tc.own, read: func() ([]byte, error) { return os.ReadFile("testdata/" + tc.fixture) }}
-			got, err := v.find(unix.Mkdev(tc.major, tc.minor))
-			if got.fsType != tc.want.fsType || got.readOnly != tc.want.readOnly || (err != nil) != tc.err {
-				t.Errorf("got %+v, %v; want %+v", got, err, tc.want)
+			read, err := readTable(tc.fixture, func() ([]byte, error) { return os.ReadFile("testdata/" + tc.fixture) })
+			must.NoError(t, err)
+			read.selfNamespace = tc.own
+			m := blockdev.Innermost(read.mounts, tc.path)
+			if hasDevice(m, unix.Mkdev(tc.major, tc.minor)) == tc.err || !tc.err && (m.FSType != tc.want.fsType || read.readOnlyOption(m) != tc.want.readOnly) {
+				t.Errorf("got %+v; want %+v", m, tc.want)
 			}
 		})
 	}
 }
 
-func TestViewFindOnBtrfsTrustsThePath(t *testing.T) {
-	v := mountView{path: "/home", read: func() ([]byte, error) {
-		return []byte("28 1 0:30 /@ / rw,relatime shared:1 - btrfs /dev/sda2 rw,subvol=/@\n"), nil
-	}}
-	// Files in a subvolume have a device number that no mount table shows.
-	if m, err := v.find(unix.Mkdev(0, 44)); err != nil || m.fsType != "btrfs" {
-		t.Errorf("%+v %v", m, err)
+func TestOnlyChangesOfItsMountsTriggerACheck(t *testing.T) {
+	const (
+		root    = "1 0 8:1 / / rw - ext4 /dev/sda1 rw\n"
+		images  = "2 1 8:16 / /var/lib/my\\040images rw shared:1 - xfs /dev/sdb rw\n"
+		scratch = "3 1 8:32 / /raid rw - xfs /dev/sdc rw\n"
+		ofPod   = "4 1 8:48 / /var/lib/kubelet/pods/1/volumes/a/b rw - xfs /dev/sdd rw\n5 1 0:9 / /run/containerd/1/rootfs rw - overlay overlay rw\n"
+	)
+	var triggered []string
+	var subscribers []*subscriber
+	for _, name := range []string{"disks", "path"} {
+		subscribers = append(subscribers, &subscriber{mountWatch: &mountWatch{}, trigger: func() { triggered = append(triggered, name) }})
 	}
-}
-
-func TestViewFindReturnsReadErrors(t *testing.T) {
-	v := mountView{path: "/", read: func() ([]byte, error) { return nil, os.ErrPermission }}
-	if _, err := v.find(0); !errors.Is(err, os.ErrPermission) {
-		t.Error(err)
-	}
-	v.read = func() ([]byte, error) { return []byte("no table\n"), nil }
-	if _, err := v.find(0); err == nil {
-		t.Error("a malformed mount table was accepted")
+	subscribers[0].matters = isOwnStorage
+	subscribers[1].follow("/var/lib/my images/snapshots")
+	for _, step := range []struct{ name, table, want string }{
+		{"the first change", root, "disks path"},
+		{"a pod starts", root + ofPod, ""},
+		{"a scratch disk is mounted", root + ofPod + scratch, "disks"},
+		{"the images are mounted", root + scratch + images, "disks path"},
+		{"they become read-only", root + scratch + strings.Replace(images, "sdb rw", "sdb ro", 1), "disks path"},
+	} {
+		triggered = nil
+		notifyChanged(strings.NewReader(step.table), subscribers)
+		if got := strings.Join(triggered, " "); got != step.want {
+			t.Errorf("%s: triggered %q, want %q", step.name, got, step.want)
+		}
 	}
 }
