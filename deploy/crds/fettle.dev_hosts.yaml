@@ -876,6 +876,11 @@ spec:
                   does not run, or CDI is off in the container runtime.
                 maxLength: 63
                 type: string
+              workOff:
+                description: 'workOff is why the agent runs no package, restart or
+                  reboot on this host: NoSystemd, NoDBus, DBusDenied or Disabled.'
+                maxLength: 64
+                type: string
               workloads:
                 description: |-
                   workloads lists the latest workloads that were on a GPU when one of the faults started, oldest first. The controller writes it,

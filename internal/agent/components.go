@@ -27,6 +27,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/probes"
 	"github.com/fettle-dev/fettle/internal/probes/baselines"
 	"github.com/fettle-dev/fettle/internal/probes/inventory"
+	"github.com/fettle-dev/fettle/internal/probes/kernellog"
 	"github.com/fettle-dev/fettle/internal/probes/scheduler"
 )
 
@@ -67,6 +68,7 @@ func assemble(o Options, host *hostfs.Root, stateDir string, self fettlev1alpha1
 	if stateDir != "" {
 		p.env.KernelLog.PersistTo(filepath.Join(stateDir, "kernel-log.json"), self.BootID)
 		p.env.Baselines = baselines.Open(filepath.Join(stateDir, baselinesFile), self.BootID, o.Log)
+		kernellog.NoteStart(p.env.Baselines, time.Now())
 		p.env.Inventory = inventory.Open(stateDir, host, o.Log)
 		p.env.StateDir = stateDir
 	}
@@ -87,7 +89,7 @@ func assemble(o Options, host *hostfs.Root, stateDir string, self fettlev1alpha1
 	})
 	p.notifier = newNotifier(progress, p.cluster.status)
 	p.watchdog = watchdog{progress: progress, onStall: func() { exitStalled(o.Log, os.Stderr, os.Exit) }}
-	p.runtime = newRuntimeWatch(o, p.env, p.cluster.setRuntime)
+	p.runtime = newRuntimeWatch(o, p.env, p.work.Work, p.cluster.setRuntime)
 	p.hardware = p.newHardwareTracker(stateDir)
 	p.gpuPods = newGPUPodWatch(p.listGPUPods, o.Log)
 	store, restored := openHealthStore(stateDir, o.Log)
@@ -211,8 +213,9 @@ func (p *components) apply(c config.Config) {
 }
 
 func (p *components) close() {
-	p.closeEnv()
+	kernellog.ExpectShutdown(p.env.Baselines, true)
 	p.env.Baselines.Close()
+	p.closeEnv()
 }
 
 // agentState returns the accessors through which the self-checks read the agent's state.

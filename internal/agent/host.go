@@ -13,10 +13,10 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/fettle-dev/fettle/internal/agent/api"
 	"github.com/fettle-dev/fettle/internal/agent/config"
 	"github.com/fettle-dev/fettle/internal/agent/kubeclient"
 	"github.com/fettle-dev/fettle/internal/agent/reporter"
-	"github.com/fettle-dev/fettle/internal/agent/work"
 	"github.com/fettle-dev/fettle/internal/backoff"
 	"github.com/fettle-dev/fettle/internal/health"
 	"github.com/fettle-dev/fettle/internal/host/hostexec"
@@ -88,6 +88,7 @@ const unreachableThreshold = 3
 func NewProbeEnv(host *hostfs.Root, getenv func(string) string, log *slog.Logger) (env probes.Env, end func()) {
 	files := fsworker.New(log)
 	env = probes.Env{Host: host, Getenv: getenv, Files: files, Sockets: unixgrpc.New(), NVIDIA: nvidia.New(host, getenv)}
+	env.NamedStorage = &probes.NamedStorage{}
 	env.KernelLog = kmsg.New(host, log)
 	if hasSystemd(host) {
 		env.Systemd = systemd.NewBus(busSocket(host, getenv))
@@ -119,6 +120,7 @@ func bmcFallback(host *hostfs.Root, bus *systemd.Bus) ipmi.OpenFunc {
 type runtimeWatch struct {
 	o        Options
 	env      probes.Env
+	work     func() api.Work
 	onChange func(reporter.Runtime)
 
 	mu       sync.Mutex
@@ -126,8 +128,8 @@ type runtimeWatch struct {
 	cri      *runtime.CRI
 }
 
-func newRuntimeWatch(o Options, env probes.Env, onReport func(reporter.Runtime)) *runtimeWatch {
-	w := &runtimeWatch{o: o, env: env, onChange: onReport}
+func newRuntimeWatch(o Options, env probes.Env, work func() api.Work, onReport func(reporter.Runtime)) *runtimeWatch {
+	w := &runtimeWatch{o: o, env: env, work: work, onChange: onReport}
 	w.setEndpoint(runtimeEndpoint(o.Config))
 	return w
 }
@@ -166,6 +168,9 @@ func (w *runtimeWatch) run(ctx context.Context) {
 			return
 		}
 		now.Detail = stabilizer.Stabilize(now.Detail, time.Now())
+		if work := w.work(); work.State == api.WorkOff {
+			now.WorkOff = work.Reason
+		}
 		wait := w.o.Config.Heartbeat.Interval
 		if now.Reachable {
 			failures, wait = 0, backoff.UntilAligned(wait)
@@ -203,10 +208,10 @@ func (w *runtimeWatch) probe(ctx context.Context) reporter.Runtime {
 	case w.env.Systemd == nil:
 		return reporter.Runtime{Reachable: true, Detail: "this host has neither a container runtime nor systemd"}
 	}
-	if reason, _ := work.Unsupported(w.env.Host, w.env.Systemd); reason == work.NoDBus {
-		return reporter.Runtime{Reachable: true, Detail: "this host has neither a container runtime nor D-Bus"}
-	}
-	if err := w.env.Systemd.Reachable(ctx); err != nil {
+	switch err := w.env.Systemd.Reachable(ctx); {
+	case systemd.IsOutOfReach(w.env.Host, err):
+		return reporter.Runtime{Reachable: true, Detail: "this host has neither a container runtime nor access to D-Bus"}
+	case err != nil:
 		return reporter.Runtime{Detail: "systemd is unreachable: " + err.Error()}
 	}
 	return reporter.Runtime{Reachable: true, Detail: "systemd is reachable"}

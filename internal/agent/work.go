@@ -16,6 +16,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/packages/stages"
 	"github.com/fettle-dev/fettle/internal/probes"
 	"github.com/fettle-dev/fettle/internal/probes/kernel"
+	"github.com/fettle-dev/fettle/internal/probes/kernellog"
 )
 
 // newWorker creates the worker that applies packages to the host. p.env must be set.
@@ -51,17 +52,24 @@ func (p *components) startTask(ctx context.Context, nodeWright string, task stag
 	}
 	reboots := restarts && task.Disruption.Type == stages.Reboot
 	p.health.expectRecovery(ctx, reboots)
+	if reboots { // a shutdown can kill a pod without notice
+		kernellog.ExpectShutdown(p.env.Baselines, true)
+	}
 	return func() {
+		if reboots && ctx.Err() == nil {
+			kernellog.ExpectShutdown(p.env.Baselines, false)
+		}
 		resume()
 		p.health.expectRecovery(ctx, reboots) // for the failures that the task itself caused
 	}
 }
 
-// HostWorkSupport returns an error that starts with the reason, NoSystemd or NoDBus, if the host cannot run packages.
+// HostWorkSupport returns an error that starts with the reason, such as NoSystemd, if the host cannot run packages.
 func HostWorkSupport(host *hostfs.Root, getenv func(string) string) error {
 	var bus *systemd.Bus
 	if hasSystemd(host) {
-		bus = systemd.NewBus(busSocket(host, getenv)) // never connects
+		bus = systemd.NewBus(busSocket(host, getenv))
+		defer bus.Close()
 	}
 	if reason, message := work.Unsupported(host, bus); reason != "" {
 		return fmt.Errorf("%s: %s", reason, message)

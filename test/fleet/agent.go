@@ -59,6 +59,7 @@ type agent struct {
 	faults       health.Record
 	gpuPods      map[string][]string // by the GPU's address
 	dra          health.DRA
+	workOff      string
 	unpublished  bool // the conditions have changes that are not published yet
 	silent       bool // written with both locks held, so either is enough for reading
 	down         bool // the host is rebooting or dead; locked like silent

@@ -95,6 +95,15 @@ func (f *Fleet) SetDRADriver(ctx context.Context, i int, driver string) error {
 	})
 }
 
+// SetWorkOff makes the agent of node i report in its Host why it runs no host work.
+func (f *Fleet) SetWorkOff(ctx context.Context, i int, reason string) error {
+	a := f.agents[i]
+	return a.change(ctx, func() {
+		a.workOff = reason
+		a.unpublished = true
+	})
+}
+
 // AssignGPU makes the kubelet of node i name a pod, as NAMESPACE/NAME, among those of a GPU.
 func (f *Fleet) AssignGPU(ctx context.Context, i int, address, pod string) error {
 	a := f.agents[i]

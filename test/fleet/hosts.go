@@ -146,6 +146,7 @@ func (a *agent) hostStatus() fettlev1alpha1.HostStatus {
 		Agent:     &fettlev1alpha1.HostAgent{Version: "simulated", ID: a.id, Mode: "DaemonSet", BootID: a.bootIDLocked(), StartedAt: seconds(a.started), PlanFormat: plan.Format},
 		Health:    a.health(),
 		Hardware:  a.hardware,
+		WorkOff:   a.workOff,
 		Faults:    a.faults.List(),
 		DRADriver: a.dra.Offering, StoppedDRADriver: a.dra.Stopped,
 	}

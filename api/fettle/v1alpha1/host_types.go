@@ -49,6 +49,11 @@ type HostStatus struct {
 	// +optional
 	Agent *HostAgent `json:"agent,omitempty"`
 
+	// workOff is why the agent runs no package, restart or reboot on this host: NoSystemd, NoDBus, DBusDenied or Disabled.
+	// +kubebuilder:validation:MaxLength=64
+	// +optional
+	WorkOff string `json:"workOff,omitempty"`
+
 	// health summarizes all checks of the node.
 	// +optional
 	Health *HostHealth `json:"health,omitempty"`

@@ -98,6 +98,7 @@ status:
     checks:
     - {check: c, condition: A, status: fatal, reason: R, class: Broken, message: m, subjects: [s], codes: {s: [Xid1]}, kernelLog: [l], since: "2024-01-01T00:00:00Z"}
   conditionTypes: [example.com/A]
+  workOff: NoSystemd
   draDriver: gpu.nvidia.com
   stoppedDRADriver: gpu.nvidia.com
   faults:

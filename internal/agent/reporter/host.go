@@ -28,6 +28,8 @@ type Runtime struct {
 	Reachable bool
 	// Detail is a message without changing numbers.
 	Detail string
+	// WorkOff is HostStatus.WorkOff.
+	WorkOff string
 }
 
 // HostStatus builds the desired Host status. An unchanged Ready condition keeps its transition time from existing. The
@@ -42,6 +44,7 @@ func HostStatus(existing fettlev1alpha1.HostStatus, agent fettlev1alpha1.HostAge
 		Agent:            &agent,
 		Health:           hostHealth(r, now),
 		ConditionTypes:   types,
+		WorkOff:          runtime.WorkOff,
 		Faults:           r.Faults,
 		DRADriver:        r.DRA.Offering,
 		StoppedDRADriver: r.DRA.Stopped,

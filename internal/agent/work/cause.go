@@ -11,6 +11,7 @@ const (
 	Disabled      = "Disabled"
 	NoSystemd     = "NoSystemd"
 	NoDBus        = "NoDBus"
+	DBusDenied    = "DBusDenied"
 	NothingToDo   = "NothingToDo"
 	Starting      = "Starting"
 	AnotherAgent  = "AnotherAgent"
@@ -42,7 +43,7 @@ func (w *Worker) idleCause() stopCause {
 
 // retryAfter returns how long to wait before checking whether the cause still applies.
 func (c stopCause) retryAfter() time.Duration {
-	if c.state == api.WorkBlocked || c.reason == NoDBus {
+	if c.state == api.WorkBlocked || c.reason == NoDBus || c.reason == DBusDenied {
 		return retryInterval
 	}
 	return time.Hour // any change wakes the worker

@@ -1,26 +1,34 @@
 package work
 
 import (
-	"errors"
+	"context"
 	"fmt"
-	"io/fs"
 	"os"
 	"path/filepath"
+	"time"
 
 	"github.com/fettle-dev/fettle/internal/agent/config"
 	"github.com/fettle-dev/fettle/internal/host/hostfs"
-	"github.com/fettle-dev/fettle/internal/host/hostlayout"
 	"github.com/fettle-dev/fettle/internal/host/systemd"
 )
 
-// Unsupported returns NoSystemd or NoDBus and a message if the host cannot run packages, and empty strings if it can. bus is nil
-// on a host without systemd. A bus that is installed but down counts as supported.
+// accessTimeout is ample for a denial, which the bus sends without asking systemd.
+const accessTimeout = time.Second
+
+// Unsupported returns NoSystemd, NoDBus or DBusDenied and a message if the host cannot run packages, and empty strings if it can.
+// bus is nil on a host without systemd. A bus that is installed but down counts as supported.
 func Unsupported(host *hostfs.Root, bus *systemd.Bus) (reason, message string) {
 	if bus == nil {
 		return NoSystemd, "host work is unsupported: this host does not run systemd. Health checks still run. " +
 			"Exclude the node from NodeWrights with nodeSelectors"
 	}
-	if _, err := os.Stat(bus.Socket()); errors.Is(err, fs.ErrNotExist) && host != nil && !hostlayout.HasDBus(host) {
+	ctx, cancel := context.WithTimeout(context.Background(), accessTimeout)
+	defer cancel()
+	switch err := bus.Reachable(ctx); {
+	case systemd.IsDenied(err):
+		return DBusDenied, "host work is unsupported: D-Bus denies the agent access to systemd, as on Bottlerocket. Health checks still run. " +
+			"Allow that in the host's security policy, or exclude the node from NodeWrights with nodeSelectors"
+	case systemd.IsOutOfReach(host, err):
 		return NoDBus, "host work is unsupported: D-Bus is not installed, so the agent cannot reach systemd. Health checks still run. " +
 			"Install and start dbus on the host, or exclude the node from NodeWrights with nodeSelectors"
 	}

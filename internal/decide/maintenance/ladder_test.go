@@ -35,3 +35,13 @@ func TestWhatFollowsAFailedStep(t *testing.T) {
 		}
 	}
 }
+
+func TestStepThatTheHostCannotRunIsSkippedBeforeItsDrain(t *testing.T) {
+	v := viewOf(repairing(rebootStep, holdStep))
+	v.m.Status.Attempts = nil
+	v.Health.Host = &fettlev1alpha1.Host{Status: fettlev1alpha1.HostStatus{WorkOff: "NoSystemd"}}
+	v.beginStep(0)
+	if got := v.m.Status.Attempts; len(got) != 2 || got[0].Result != fettlev1alpha1.AttemptFailed || got[1].Action != fettlev1alpha1.StepHold {
+		t.Errorf("got the attempts %+v", got)
+	}
+}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"os"
 	"strconv"
 	"sync"
@@ -11,6 +12,9 @@ import (
 
 	"github.com/coreos/go-systemd/v22/dbus"
 	godbus "github.com/godbus/dbus/v5"
+
+	"github.com/fettle-dev/fettle/internal/host/hostfs"
+	"github.com/fettle-dev/fettle/internal/host/hostlayout"
 )
 
 // SocketPath is the host path of the system bus socket.
@@ -68,6 +72,17 @@ func (b *Bus) Reachable(ctx context.Context) error {
 		return fmt.Errorf("query systemd state: %w", err)
 	}
 	return nil
+}
+
+// IsDenied reports whether the bus has denied access, as the SELinux policy of Bottlerocket does.
+func IsDenied(err error) bool {
+	var reply godbus.Error
+	return errors.Is(err, fs.ErrPermission) || errors.As(err, &reply) && reply.Name == "org.freedesktop.DBus.Error.AccessDenied"
+}
+
+// IsOutOfReach reports whether an error shows that the host offers the agent no bus, and not that its bus is down.
+func IsOutOfReach(host *hostfs.Root, err error) bool {
+	return IsDenied(err) || errors.Is(err, fs.ErrNotExist) && host != nil && !hostlayout.HasDBus(host)
 }
 
 // withCallTimeout returns the context for one call, including any connection attempt.

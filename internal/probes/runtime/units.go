@@ -2,9 +2,7 @@ package runtime
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"io/fs"
 	"regexp"
 	"slices"
 	"strings"
@@ -12,7 +10,6 @@ import (
 
 	"github.com/fettle-dev/fettle/internal/health"
 	"github.com/fettle-dev/fettle/internal/host/hostfs"
-	"github.com/fettle-dev/fettle/internal/host/hostlayout"
 	"github.com/fettle-dev/fettle/internal/host/systemd"
 	"github.com/fettle-dev/fettle/internal/probes"
 	"github.com/fettle-dev/fettle/internal/probes/profile"
@@ -147,8 +144,8 @@ func (p *unitsProbe) Run(ctx context.Context) health.Result {
 		return probes.NotApplicable("this host has no systemd")
 	}
 	snapshot, err := p.read(ctx)
-	if errors.Is(err, fs.ErrNotExist) && len(p.evaluator.Units) == 0 && p.host != nil && !hostlayout.HasDBus(p.host) {
-		return probes.NotApplicable("D-Bus is not installed, so systemd cannot be queried")
+	if len(p.evaluator.Units) == 0 && systemd.IsOutOfReach(p.host, err) {
+		return probes.NotApplicable("D-Bus is not installed or denies access, so systemd cannot be queried")
 	}
 	if err != nil {
 		return probes.ResultFor(unitReasons, UnitsNotAsked, "%v", err)

@@ -126,6 +126,22 @@ func TestHostWithoutDBus(t *testing.T) {
 	h.awaitLocalWork("work resumes once D-Bus is installed", func(w api.Work) bool { return w.State == api.WorkRunning })
 }
 
+func TestHostWhoseBusDeniesAccess(t *testing.T) {
+	t.Parallel()
+	h := newHost(t, withoutDefaultRoute)
+	h.plan("{type: noop}", nil)
+	h.awaitLocalWork("the work is complete", h.complete)
+	const policy = "/etc/dbus-1/system.d/deny.conf"
+	h.run("systemctl stop " + unit + `; mkdir -p /etc/dbus-1/system.d; echo '<busconfig><policy context="mandatory">` +
+		`<deny send_destination="org.freedesktop.systemd1"/></policy></busconfig>' >` + policy + "; systemctl reload dbus; systemctl start " + unit)
+	h.awaitLocalWork("work is off", func(w api.Work) bool { return w.State == api.WorkOff && w.Reason == "DBusDenied" })
+	h.awaitAllConditionsTrue()
+	assertContains(t, h.run("nodeagent preflight"), "DBusDenied")
+
+	h.run("rm " + policy + "; systemctl reload dbus")
+	h.awaitLocalWork("work resumes", func(w api.Work) bool { return w.State == api.WorkRunning })
+}
+
 func TestHostWithoutSystemd(t *testing.T) {
 	t.Parallel()
 	h := newHost(t, withoutDefaultRoute)

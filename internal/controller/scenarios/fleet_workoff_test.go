@@ -1,0 +1,24 @@
+package scenarios
+
+import (
+	"testing"
+	"time"
+
+	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/test/fleet"
+	"github.com/fettle-dev/fettle/test/must"
+	"github.com/fettle-dev/fettle/test/tier"
+)
+
+func TestFleetSkipsStepsThatAHostCannotRun(t *testing.T) {
+	t.Parallel()
+	tier.Integration(t)
+	for _, fault := range []fettlev1alpha1.HostCheck{lostGPU, pendingRemap, fleet.Failure("container-runtime", "RuntimeUnreachable")} {
+		fleetSetup{gpuNodes: 8}.runAs(t, fault.Reason, func(g *gpuFleet) {
+			must.NoError(g.t, g.SetWorkOff(g.t.Context(), 0, "DBusDenied"))
+			g.fail(fault, 0)
+			g.within(5*time.Minute, g.tickets().are(0), g.statusHas("DBusDenied"))
+			g.after(time.Hour, g.tickets().are(0), g.rebooted().none())
+		})
+	}
+}
