@@ -25,6 +25,9 @@ const (
 	idleTimeout = 10 * time.Minute
 )
 
+// LargeResponse is the option for a list that grows with the pods or the devices of a node. That of the sandboxes has all annotations.
+var LargeResponse = grpc.MaxCallRecvMsgSize(8 << 20)
+
 // Connections reuses connections across calls, which needs less memory than one per call. A failed call drops its
 // connection, because gRPC would keep reconnecting in the background and delay the next call by its backoff. It is safe
 // for concurrent use.

@@ -5,10 +5,12 @@ import (
 	"errors"
 	"io/fs"
 	"maps"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
 
+	"github.com/fettle-dev/fettle/internal/backoff"
 	"github.com/fettle-dev/fettle/internal/health"
 	"github.com/fettle-dev/fettle/internal/probes"
 	"github.com/fettle-dev/fettle/internal/reasons"
@@ -17,20 +19,27 @@ import (
 // Reasons reported by the pod-sandboxes check.
 const (
 	PodsCannotStart     = "PodsCannotStart"
+	PodsWaitSinceBoot   = "PodsWaitSinceBoot"
 	SandboxesUnreadable = "PodSandboxesUnreadable"
 )
 
 // sandboxReasons is part of the public API.
 var sandboxReasons = reasons.Table{
-	{Name: PodsCannotStart, Severity: reasons.Fatal, Class: reasons.NotHardware, Closes: true, Description: "at least three pods of two namespaces have had no sandbox for five minutes, and no sandbox with a pod network has started since", Action: "read the event FailedCreatePodSandBox of a pod in the message (kubectl describe pod); the fault ends when a pod starts, or when the waiting ones are gone"},
+	{Name: PodsCannotStart, Severity: reasons.Fatal, Class: reasons.NotHardware, Closes: true, Description: "pods of at least three workloads in two namespaces have had no sandbox for five minutes, and no sandbox with a pod network has started since", Action: "read the event FailedCreatePodSandBox of a pod in the message (kubectl describe pod); the fault ends when a pod starts or the waiting ones are gone; a pod that has never run counts for 30 minutes"},
+	{Name: PodsWaitSinceBoot, Severity: reasons.Unknown, Description: "pods that ran before the boot have no sandbox, and none with a pod network has started since; this is normal for a moment after a reboot", Action: "if it lasts, read the events of the pod in the message (kubectl describe pod)"},
 	{Name: SandboxesUnreadable, Severity: reasons.Degraded, Class: reasons.ForInformation, Description: "pods may be waiting, but their log directories or the runtime's sandboxes could not be listed", Action: "see the message, and the result of the container-runtime check"},
 }
 
 // What makes waiting pods a fault of the node. Fewer can share a mistake of their own.
 const (
-	minWaitingPods       = 3
+	minWaitingWorkloads  = 3
 	minWaitingNamespaces = 2
 	maxSandboxWait       = 5 * time.Minute
+	// maxNewPodWait is how long a pod that has never run is evidence. The taint keeps out the pod that could show that the node works,
+	// so the mistakes of tenants would otherwise keep it closed.
+	maxNewPodWait = 30 * time.Minute
+	// bootPollInterval is the time between runs while pods start after a boot, because the health gate waits for that.
+	bootPollInterval = 2 * time.Second
 )
 
 // SandboxesOptions configures the pod-sandboxes check.
@@ -44,7 +53,7 @@ var Sandboxes = probes.Define(probes.Kind{
 	Name:        "pod-sandboxes",
 	Condition:   "fettle.dev/RuntimeReady",
 	Description: "Detects that pods get no sandbox, whatever the cause. It starts no pod. On a node with NVIDIA GPUs, it waits while their driver and runtime are installed.",
-	Reads:       "the pods' log directories and, only if several are empty, the runtime's sandboxes and the kubelet's directories of these pods",
+	Reads:       "the pods' log directories and, only while pods wait, the runtime's sandboxes and the kubelet's directories of these pods",
 	Needs:       "root, for the runtime's socket",
 	Costs:       "one directory listing for each pod that has not started a container",
 	Reasons:     sandboxReasons,
@@ -53,29 +62,50 @@ var Sandboxes = probes.Define(probes.Kind{
 	Thresholds:  health.Thresholds{Failure: 2, Success: 1},
 	Replaceable: true,
 }, func() SandboxesOptions { return SandboxesOptions{} }, func(env probes.Env, o SandboxesOptions) probes.Probe {
-	p := &sandboxProbe{env: env, cri: NewCRI(env.Host, env.Sockets, o.Endpoint), logs: podLogs{host: env.Host}}
+	p := &sandboxProbe{env: env, cri: NewCRI(env.Host, env.Sockets, o.Endpoint), logs: podLogs{host: env.Host}, starting: make(chan struct{}, 1)}
 	env.Baselines.Load(sandboxBaseline, &p.excusedUntil)
+	env.Baselines.Load(gpuSetupBaseline, &p.gpuSetupUntil)
 	return p
 })
 
-const sandboxBaseline = "pod-sandboxes"
+const (
+	sandboxBaseline  = "pod-sandboxes"
+	gpuSetupBaseline = "pod-sandboxes/gpu-setup"
+)
 
 type sandboxProbe struct {
 	env  probes.Env
 	cri  *CRI
 	logs podLogs
-	// excusedUntil is when a sandbox last started, or the GPUs were last being set up. Pods that have waited since before do not
-	// count. It is kept, because a sandbox disappears with its pod.
+	// excusedUntil is when a sandbox last started. Pods that have waited since before do not count. It is kept, because a sandbox
+	// disappears with its pod.
 	excusedUntil time.Time
+	// gpuSetupUntil is when the GPUs were last being set up. Waits are measured from then.
+	gpuSetupUntil time.Time
+	// starting requests an early run.
+	starting chan struct{}
 }
 
 // podState is what the host shows about a pod.
 type podState struct {
 	namespace, name, uid string
-	// since is when its log directory last changed.
+	// since is when its log directory last changed. For a waiting pod, it is not before the boot.
 	since time.Time
 	// hasRun is true if one of its containers was created.
 	hasRun bool
+}
+
+// Watch triggers runs while pods start after a boot.
+func (p *sandboxProbe) Watch(ctx context.Context, trigger func()) {
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-p.starting:
+			backoff.Sleep(ctx, bootPollInterval)
+			trigger()
+		}
+	}
 }
 
 func (p *sandboxProbe) Run(ctx context.Context) health.Result {
@@ -90,26 +120,65 @@ func (p *sandboxProbe) Run(ctx context.Context) health.Result {
 	if p.excusedUntil.After(now) { // the clock was set back
 		p.excusedUntil = now
 	}
-	ok := probes.OK("no pods wait for a sandbox for long")
-	waiting := slices.DeleteFunc(slices.Clone(pods), func(pod podState) bool { return pod.hasRun || !pod.since.After(p.excusedUntil) })
-	if !areMany(waiting) {
-		return ok
+	uptime := readUptime(p.env.Host)
+	waiting := p.mayWait(pods, now.Add(-uptime))
+	if !areMany(waiting) && !slices.ContainsFunc(waiting, hasRun) {
+		return noneWaits
 	}
 	sandboxes, err := p.cri.sandboxesSince(ctx, oldest(waiting))
-	if err != nil {
+	if err != nil && (uptime >= maxSandboxWait || !slices.ContainsFunc(waiting, hasRun)) { // after a boot, the runtime may not have started
 		return unreadable(err)
 	}
-	uptime := readUptime(p.env.Host)
 	p.excusedUntil = latest(p.excusedUntil, lastStart(pods, sandboxes))
-	if isSettingUpGPUs(p.env, uptime) {
-		p.excusedUntil = now
+	if isSettingUpGPUs(p.env, uptime) || p.gpuSetupUntil.After(now) {
+		p.gpuSetupUntil = now
+		p.env.Baselines.Save(gpuSetupBaseline, now)
 	}
 	p.env.Baselines.Save(sandboxBaseline, p.excusedUntil)
-	stuck := slices.DeleteFunc(stuckPods(waiting, sandboxes, p.excusedUntil, now), p.logs.hasEnded)
-	if !areMany(stuck) || uptime < maxSandboxWait {
-		return ok
+	waiting = slices.DeleteFunc(waiting, func(pod podState) bool {
+		hasSandbox := slices.ContainsFunc(sandboxes, func(s sandbox) bool { return s.podUID == pod.uid && s.isReady })
+		return hasSandbox || !pod.since.After(p.excusedUntil) || p.logs.hasEnded(pod)
+	})
+	result := evaluateWaits(waiting, p.gpuSetupUntil, now)
+	if result.Reason == PodsWaitSinceBoot && uptime < maxSandboxWait {
+		select {
+		case p.starting <- struct{}{}:
+		default:
+		}
 	}
-	return probes.ResultFor(sandboxReasons, PodsCannotStart, "pods have had no sandbox for over five minutes, such as %s", examples(stuck))
+	return result
+}
+
+var noneWaits = probes.OK("no pods wait for a sandbox for long")
+
+func hasRun(pod podState) bool { return pod.hasRun }
+
+// mayWait returns the pods that need a sandbox and are not excused: the new ones, and those that ran before the boot and have not
+// ended.
+func (p *sandboxProbe) mayWait(pods []podState, boot time.Time) (waiting []podState) {
+	for _, pod := range pods {
+		hasRunInThisBoot := pod.hasRun && pod.since.After(boot)
+		pod.since = latest(pod.since, boot)
+		if !hasRunInThisBoot && pod.since.After(p.excusedUntil) && (!pod.hasRun || p.logs.hasVolumes(pod)) {
+			waiting = append(waiting, pod)
+		}
+	}
+	return waiting
+}
+
+// evaluateWaits returns the result for the pods that have no sandbox.
+func evaluateWaits(waiting []podState, gpuSetupUntil, now time.Time) health.Result {
+	stuck := slices.DeleteFunc(slices.Clone(waiting), func(pod podState) bool {
+		waited := now.Sub(latest(pod.since, gpuSetupUntil))
+		return waited < maxSandboxWait || !pod.hasRun && waited >= maxNewPodWait
+	})
+	if areMany(stuck) {
+		return probes.ResultFor(sandboxReasons, PodsCannotStart, "pods have had no sandbox for over five minutes, such as %s", examples(stuck))
+	}
+	if i := slices.IndexFunc(waiting, hasRun); i >= 0 {
+		return probes.ResultFor(sandboxReasons, PodsWaitSinceBoot, "pod %s/%s has had no sandbox since the boot", waiting[i].namespace, waiting[i].name)
+	}
+	return noneWaits
 }
 
 func unreadable(err error) health.Result {
@@ -132,16 +201,28 @@ func lastStart(pods []podState, sandboxes []sandbox) (last time.Time) {
 	return last
 }
 
-// stuckPods returns the pods that began to wait after excusedUntil, and have had no sandbox for too long.
-func stuckPods(waiting []podState, sandboxes []sandbox, excusedUntil, now time.Time) []podState {
-	return slices.DeleteFunc(slices.Clone(waiting), func(pod podState) bool {
-		hasSandbox := slices.ContainsFunc(sandboxes, func(s sandbox) bool { return s.podUID == pod.uid && s.isReady })
-		return hasSandbox || !pod.since.After(excusedUntil) || now.Sub(pod.since) < maxSandboxWait
-	})
+func areMany(pods []podState) bool {
+	workloads := map[[2]string]bool{}
+	for _, pod := range pods {
+		workloads[[2]string{pod.namespace, workloadOf(pod.name)}] = true
+	}
+	return len(workloads) >= minWaitingWorkloads && len(firstOfEachNamespace(pods)) >= minWaitingNamespaces
 }
 
-func areMany(pods []podState) bool {
-	return len(pods) >= minWaitingPods && len(firstOfEachNamespace(pods)) >= minWaitingNamespaces
+// maxGeneratedName is the length of a name whose prefix was cut to make room for generatedSuffix characters.
+const maxGeneratedName, generatedSuffix = 63, 5
+
+// replicaSuffix matches a name from its first part that distinguishes the pods of a workload: a number, a hash, a generated suffix,
+// which has no vowels, or a role in a distributed job.
+var replicaSuffix = regexp.MustCompile(`-(?:[^-]*\d[^-]*|[^-aeiou]+|master|workers?|launcher|head|driver|chief|leader|exec)(?:-.*)?$`)
+
+// workloadOf returns what the names of a workload's pods have in common. The host does not show their owners. In doubt, two pods
+// count as one workload.
+func workloadOf(pod string) string {
+	if len(pod) == maxGeneratedName {
+		pod = pod[:len(pod)-generatedSuffix]
+	}
+	return replicaSuffix.ReplaceAllString(pod, "")
 }
 
 func firstOfEachNamespace(pods []podState) map[string]string {

@@ -15,6 +15,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/host/hostfs"
 	"github.com/fettle-dev/fettle/internal/host/hostlayout"
 	"github.com/fettle-dev/fettle/internal/host/nvidia"
+	"github.com/fettle-dev/fettle/internal/host/unixgrpc"
 	"github.com/fettle-dev/fettle/internal/probes"
 )
 
@@ -30,7 +31,7 @@ type sandbox struct {
 // sandboxesSince returns all sandboxes, with the network of those that were created after a time.
 func (c *CRI) sandboxesSince(ctx context.Context, since time.Time) (all []sandbox, err error) {
 	err = c.call(ctx, func(client criClient) error {
-		list, err := client.ListPodSandbox(ctx, &runtimev1.ListPodSandboxRequest{})
+		list, err := client.ListPodSandbox(ctx, &runtimev1.ListPodSandboxRequest{}, unixgrpc.LargeResponse)
 		all = nil
 		for _, item := range list.GetItems() {
 			s := sandbox{podUID: item.GetMetadata().GetUid(), created: time.Unix(0, item.CreatedAt), isReady: item.State == runtimev1.PodSandboxState_SANDBOX_READY}
@@ -50,9 +51,10 @@ const layoutLifetime = 10 * time.Minute
 
 // podLogs reads the log directories of pods, whose names are NAMESPACE_NAME_UID.
 type podLogs struct {
-	host  *hostfs.Root
-	dir   string
-	dirAt time.Time
+	host *hostfs.Root
+	// dir has the logs, and podsDir the volumes. They were found at dirAt.
+	dir, podsDir string
+	dirAt        time.Time
 	// started has the pods that have run, by their directories, which need not be read again.
 	started map[string]podState
 }
@@ -63,6 +65,7 @@ func (l *podLogs) read(now time.Time) (pods []podState, _ error) {
 	}
 	if now.Sub(l.dirAt) >= layoutLifetime {
 		l.dir = hostlayout.PodLogDir(l.host)
+		l.podsDir = hostlayout.KubeletPath(l.host, "pods")
 		l.dirAt = now
 	}
 	entries, err := l.host.ReadDir(l.dir)
@@ -100,7 +103,7 @@ func (l *podLogs) readPod(name string) (podState, bool) {
 // hasEnded reports whether the kubelet has ended a pod, such as one that has passed its deadline. Its log directory stays
 // until the pod is deleted, but its volumes are removed.
 func (l *podLogs) hasEnded(pod podState) bool {
-	pods := hostlayout.KubeletPath(l.host, "pods")
+	pods := l.podsDir
 	if _, err := l.host.Stat(pods); err != nil {
 		return false
 	}
@@ -108,8 +111,15 @@ func (l *podLogs) hasEnded(pod podState) bool {
 		return true
 	}
 	plugins, _ := l.host.ReadDir(path.Join(pods, pod.uid, "volumes")) // a pod without volumes shows nothing
-	return len(plugins) > 0 && !slices.ContainsFunc(plugins, func(plugin fs.DirEntry) bool {
-		volumes, err := l.host.ReadDir(path.Join(pods, pod.uid, "volumes", plugin.Name()))
+	return len(plugins) > 0 && !l.hasVolumes(pod)
+}
+
+// hasVolumes reports whether the kubelet keeps volumes for a pod, which shows that it has not ended.
+func (l *podLogs) hasVolumes(pod podState) bool {
+	dir := path.Join(l.podsDir, pod.uid, "volumes")
+	plugins, _ := l.host.ReadDir(dir)
+	return slices.ContainsFunc(plugins, func(plugin fs.DirEntry) bool {
+		volumes, err := l.host.ReadDir(path.Join(dir, plugin.Name()))
 		return err != nil || len(volumes) > 0
 	})
 }

@@ -93,11 +93,23 @@ func (h *podHost) expect(reason string) {
 	}
 }
 
+func newPodHost(t *testing.T) *podHost {
+	h := &podHost{host: newHost(t)}
+	h.path("/var/lib/kubelet/x")
+	h.path("/sys/bus/x")
+	h.serve("/run/containerd/containerd.sock", h)
+	gpus := nvidia.New(h.root, func(string) string { return "" })
+	t.Cleanup(gpus.Close)
+	h.probe = runtime.Sandboxes.Build(probes.Env{Host: h.root, Sockets: h.sockets, NVIDIA: gpus}, runtime.Sandboxes.NewOptions())
+	return h
+}
+
+const (
+	ready, stopped = runtimev1.PodSandboxState_SANDBOX_READY, runtimev1.PodSandboxState_SANDBOX_NOTREADY
+	closed, open   = runtime.PodsCannotStart, health.ReasonOK
+)
+
 func TestSandboxes(t *testing.T) {
-	const (
-		ready, stopped = runtimev1.PodSandboxState_SANDBOX_READY, runtimev1.PodSandboxState_SANDBOX_NOTREADY
-		closed, open   = runtime.PodsCannotStart, health.ReasonOK
-	)
 	// In each case, three pods of two namespaces have waited for ten minutes.
 	for name, tc := range map[string]struct {
 		change func(*podHost)
@@ -134,6 +146,16 @@ func TestSandboxes(t *testing.T) {
 			h.expect(closed)
 			must.NoError(h.t, os.Remove(h.path("/var/lib/kubelet/pods/1/volumes/kubernetes.io~projected/token")))
 		}, open},
+		"they have waited for half an hour": {func(h *podHost) { h.wait(31, "a_1", "a_2", "b_3") }, open},
+		"two are of one CronJob": {func(h *podHost) {
+			must.NoError(h.t, os.Remove(h.path(logDir("a_1"))))
+			must.NoError(h.t, os.Remove(h.path(logDir("a_2"))))
+			h.wait(10, "a_report-29986323-x7k2p", "a_report-29986324-m4c9d")
+		}, open},
+		"other pods have large annotations": {func(h *podHost) {
+			h.addSandbox(60, ready, "other")
+			h.sandboxes[0].Annotations = map[string]string{"large": strings.Repeat("x", 4<<20)}
+		}, closed},
 		"the host has just rebooted":       {func(h *podHost) { h.bootedBefore(2) }, open},
 		"the GPU's driver is installed":    {func(h *podHost) { h.addGPU(""); h.bootedBefore(300) }, open},
 		"the GPU's runtime is installed":   {func(h *podHost) { h.addGPU("nvidia"); h.bootedBefore(20) }, open},
@@ -145,16 +167,58 @@ func TestSandboxes(t *testing.T) {
 		}, closed},
 	} {
 		t.Run(name, func(t *testing.T) {
-			h := &podHost{host: newHost(t)}
-			h.path("/var/lib/kubelet/x")
-			h.path("/sys/bus/x")
-			h.serve("/run/containerd/containerd.sock", h)
-			gpus := nvidia.New(h.root, func(string) string { return "" })
-			defer gpus.Close()
-			h.probe = runtime.Sandboxes.Build(probes.Env{Host: h.root, Sockets: h.sockets, NVIDIA: gpus}, runtime.Sandboxes.NewOptions())
+			h := newPodHost(t)
 			h.wait(10, "a_1", "a_2", "b_3")
 			tc.change(h)
 			h.expect(tc.want)
 		})
+	}
+}
+
+func TestSandboxesAfterAReboot(t *testing.T) {
+	const waits = runtime.PodsWaitSinceBoot
+	end := func(h *podHost, uids ...string) {
+		for _, uid := range uids {
+			must.NoError(h.t, os.RemoveAll(h.path("/var/lib/kubelet/pods/"+uid+"/volumes")))
+		}
+	}
+	// In each case, three pods of two namespaces ran before a boot two hours ago.
+	for name, tc := range map[string]struct {
+		change func(*podHost)
+		want   string
+	}{
+		"no sandbox starts":                   {func(*podHost) {}, closed},
+		"they have only dead sandboxes":       {func(h *podHost) { h.addSandbox(500, stopped, "1", "2", "3") }, closed},
+		"the boot was a minute ago":           {func(h *podHost) { h.bootedBefore(1) }, waits},
+		"one waits, and the others ended":     {func(h *podHost) { end(h, "1", "2") }, waits},
+		"all have ended":                      {func(h *podHost) { end(h, "1", "2", "3") }, open},
+		"one has a sandbox with a network":    {func(h *podHost) { h.addSandbox(100, ready, "1") }, open},
+		"a pod without a network has started": {func(h *podHost) { h.addSandbox(100, ready, "hostNetwork") }, closed},
+		"the GPU's driver is installed":       {func(h *podHost) { h.addGPU("") }, waits},
+	} {
+		t.Run(name, func(t *testing.T) {
+			h := newPodHost(t)
+			h.bootedBefore(120)
+			for _, pod := range []string{"a_1", "a_2", "b_3"} {
+				h.startContainer(500, pod)
+				h.write("/var/lib/kubelet/pods/"+pod[2:]+"/volumes/kubernetes.io~projected/token/x", "")
+			}
+			tc.change(h)
+			h.expect(tc.want)
+		})
+	}
+}
+
+func TestPodsOfOneWorkloadAreOneMistake(t *testing.T) {
+	long := strings.Repeat("a", 58)
+	for _, pods := range [][2]string{
+		{"web-5d9c7b8f6-x2k9d", "web-7fb6cd5cc-bbbbb"}, {"etl-xxkzp", "etl-2b4c9"}, {"train-0", "train-1"}, {"bert-master-0", "bert-worker-0"},
+		{"mpi-launcher-xk2pq", "mpi-worker-3"}, {long + "xk2pq", long + "bcdfg"},
+	} {
+		h := newPodHost(t)
+		h.wait(10, "a_"+pods[0], "a_"+pods[1], "b_other")
+		h.expect(open)
+		h.wait(10, "a_another-job-xk2pq")
+		h.expect(closed)
 	}
 }
