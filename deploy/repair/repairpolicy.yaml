@@ -115,6 +115,7 @@ spec:
     - for: 10m
       reasons:
       - GPUCountLow
+      - GPURejected
       - NVSwitchCountLow
       - NVLinkReduced
       - PCIeLinkNarrow

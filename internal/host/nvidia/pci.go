@@ -33,7 +33,7 @@ var passthroughDrivers = []string{"vfio-pci", "pci-stub", "nvgrace_gpu_vfio_pci"
 type PCIDevice struct {
 	// Address is in sysfs format, for example 0000:17:00.0.
 	Address string
-	// Driver is the kernel driver that the device is bound to, or "".
+	// Driver is the kernel driver that the device is bound to, the passthrough driver that it is reserved for, or "".
 	Driver string
 	// Unresponsive is true if the configuration space reads as all ones, which means that the device fell off the bus.
 	Unresponsive bool
@@ -196,6 +196,8 @@ func (m *System) readDevice(address string, kind deviceKind) (PCIDevice, error) 
 	}
 	if path.Base(driver) != driverLinkName { // a link that does not exist resolves to itself
 		d.Driver = path.Base(driver)
+	} else if reserved, _ := m.readTrimmed(at + "/driver_override"); slices.Contains(passthroughDrivers, reserved) {
+		d.Driver = reserved
 	}
 	if kind == amdGPU {
 		return d, nil // clouds provide them as virtual functions, whose IDs may read as all ones
@@ -216,6 +218,12 @@ func (m *System) Model(address string) string {
 	vendor, _ := m.readTrimmed(path.Join(pciDevices, address, "vendor"))
 	device, _ := m.readTrimmed(path.Join(pciDevices, address, "device"))
 	return vendor + ":" + device
+}
+
+// SharesModel reports whether one of others has the PCI IDs of a device. An unreadable ID matches none.
+func (m *System) SharesModel(address string, others []string) bool {
+	model := m.Model(address)
+	return !strings.HasSuffix(model, ":") && slices.ContainsFunc(others, func(other string) bool { return m.Model(other) == model })
 }
 
 // ParseAddress converts a PCI address to sysfs format. 17:00.0, 00000000:17:00.0 and 0000:17:00.0 are equivalent.

@@ -11,6 +11,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/host/kmsg"
 	"github.com/fettle-dev/fettle/internal/probes/gpu"
 	"github.com/fettle-dev/fettle/test/fakenvml"
+	"github.com/fettle-dev/fettle/test/must"
 )
 
 // onGPUs returns a line of the scenario for each GPU from first on.
@@ -93,6 +94,41 @@ func TestUnsuitableDriverIsNoMissingGPU(t *testing.T) {
 	}
 }
 
+func TestOneRejectedGPUNeedsService(t *testing.T) {
+	a := newNVMLFixture(t, 570)
+	last := fakenvml.EightGPUs[7]
+	set := func(address, file, value string) { a.Write("/sys/devices/pci0000:00/"+address+"/"+file, value+"\n") }
+	for _, address := range fakenvml.EightGPUs {
+		set(address, "device", "0x2330")
+	}
+	a.setScenario("count 7")
+	driver := build[gpu.DriverOptions](a.fixture, gpu.Driver, nil)
+	devices := func() health.Result { return gpu.Devices.Build(a.env, gpu.Devices.NewOptions()).Run(t.Context()) }
+
+	capture := kmsg.Capture{Now: time.Minute, Records: []string{"4,0,1000000,-;nvidia " + last + ": Direct firmware load for nvidia/550.76/gsp_ga10x.bin failed with error -2"}}
+	log, err := capture.Replay(slog.New(slog.DiscardHandler))
+	must.NoError(t, err)
+	defer log.Close()
+	a.env.KernelLog = log
+	if got := devices(); got.Reason != gpu.GPURejected || string(got.Subjects) != last {
+		t.Errorf("bound, but declined: got %+v, want %s", got, gpu.GPURejected)
+	}
+
+	a.Bind(last, "")
+	a.Remove("/proc/driver/nvidia/gpus/" + last)
+	driver.expect("its probe has failed", gpu.GPURejected, last)
+	if got := devices(); got.Verdict != health.OK {
+		t.Errorf("got %+v, want no second fault of that GPU", got)
+	}
+	a.Write("/sys/module/nvidia/initstate", "coming\n")
+	driver.expect("the driver is loading", gpu.DriverNotLoaded, "")
+	a.Write("/sys/module/nvidia/initstate", "live\n")
+	set(last, "device", "0x2901")
+	driver.expect("it is of another model", gpu.GPUNotDriven, last)
+	set(last, "driver_override", "vfio-pci")
+	driver.expect("it is reserved for passthrough", health.ReasonOK, "")
+}
+
 func TestVirtualGPUNeedsALicence(t *testing.T) {
 	a := newNVMLFixture(t, 570)
 	c := build[gpu.ClocksOptions](a.fixture, gpu.Clocks, nil)
@@ -115,6 +151,10 @@ func TestAMDGPUsNeedADriver(t *testing.T) {
 	w.Write("/sys/module/amdgpu/initstate", "live\n")
 	w.Bind(gpuAt(0), "amdgpu")
 	c.expect("one is not bound", gpu.GPUNotDriven, gpuAt(1))
+	for i := range 2 {
+		w.Write("/sys/devices/pci0000:00/"+gpuAt(i)+"/device", "0x74a1\n")
+	}
+	c.expect("its model works", gpu.GPURejected, gpuAt(1))
 	w.Bind(gpuAt(1), "vfio-pci")
 	c.expect("it is passed through", health.ReasonOK, "")
 }

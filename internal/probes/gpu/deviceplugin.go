@@ -185,7 +185,7 @@ func (p devicePluginProbe) checkAllocatable(ctx context.Context, devices []proto
 	var response *podresourcesv1.AllocatableResourcesResponse
 	podResourcesSocket := hostlayout.KubeletPath(p.host, podResourcesFile)
 	dialErr, err := p.sockets.Call(socketPath(p.host, podResourcesSocket), func(conn grpc.ClientConnInterface) (err error) {
-		response, err = podresourcesv1.NewPodResourcesListerClient(conn).GetAllocatableResources(ctx, &podresourcesv1.AllocatableResourcesRequest{})
+		response, err = podresourcesv1.NewPodResourcesListerClient(conn).GetAllocatableResources(ctx, &podresourcesv1.AllocatableResourcesRequest{}, unixgrpc.LargeResponse)
 		return err
 	})
 	switch {

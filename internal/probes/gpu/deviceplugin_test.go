@@ -77,6 +77,12 @@ func TestDevicePlugin(t *testing.T) {
 	c.expect("all eight", "OK", "has 8 GPUs")
 	k.setGPUs(7, 1)
 	c.expect("one GPU is marked unhealthy", gpu.GPUsNotAllocatable, "has 7 of 8")
+	k.mu.Lock()
+	for i := range 20000 {
+		k.response.Devices = append(k.response.Devices, &podresourcesv1.ContainerDevices{ResourceName: "rdma/shared_devices_a", DeviceIds: []string{strconv.Itoa(i)}})
+	}
+	k.mu.Unlock()
+	c.expect("beside many shared RDMA devices", gpu.GPUsNotAllocatable, "has 7 of 8")
 	k.setGPUs(8, 4)
 	c.expect("four replicas per GPU", "OK", "has 8 GPUs")
 	k.mu.Lock()

@@ -22,7 +22,7 @@ const (
 var devicesReasons = reasons.Table{
 	gpuLost, gpuNeedsReset, gpuMissing,
 	{Name: GPUUnknownError, Severity: reasons.Fatal, Class: reasons.Broken, Description: "several NVML calls keep returning Unknown Error for a GPU, although the driver works", Remedy: reasons.Reboot("drain the node and reboot it"), Action: "test the GPU, and replace it if it fails"},
-	gpuNotDriven,
+	gpuNotDriven, gpuRejected,
 	{Name: InfoROMCorrupted, Severity: reasons.Degraded, Class: reasons.ForInformation, Description: "a GPU's infoROM, which stores its configuration and error counters, is corrupted", Action: "plan to replace the GPU; its error counters are unreliable"},
 	{Name: GPUCallFailing, Severity: reasons.Degraded, Class: reasons.ForInformation, Description: "an NVML call for a GPU returns an error", Action: "see the message for the call, and search dmesg for NVRM and the PCI address"},
 	gpuNotSampled, pciUnreadable,
@@ -68,9 +68,10 @@ func (p *devicesProbe) Run(ctx context.Context) health.Result {
 		return *earlyResult
 	}
 	var expected []string
+	rejected := rejectedGPUs(p.machine, found.GPUs) // gpu-driver reports them
 	for _, d := range found.GPUs {
 		known, err := p.machine.DriverGPUInfo(d.Address)
-		if err == nil && known != nil && known.Excluded {
+		if err == nil && known != nil && known.Excluded || slices.Contains(rejected, d.Address) {
 			continue
 		}
 		expected = append(expected, d.Address)
@@ -78,7 +79,9 @@ func (p *devicesProbe) Run(ctx context.Context) health.Result {
 	var undriven health.Result
 	if reason, _ := unreachedReason(sample.Unreached); reason == GPUMissing {
 		var explained []string
-		explained, undriven = p.explain(ctx, unlistedGPUs(expected, sample))
+		unlisted := unlistedGPUs(expected, sample)
+		working := slices.DeleteFunc(slices.Clone(expected), func(address string) bool { return slices.Contains(unlisted, address) })
+		explained, undriven = p.explain(ctx, unlisted, func(address string) bool { return p.machine.SharesModel(address, working) })
 		expected = slices.DeleteFunc(expected, func(address string) bool { return slices.Contains(explained, address) })
 	}
 	return health.Worst(evaluateDevices(expected, sample, p.unknownErrors.observe(expected, sample, time.Now())), undriven)

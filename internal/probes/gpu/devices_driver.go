@@ -2,6 +2,7 @@ package gpu
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"github.com/fettle-dev/fettle/internal/health"
@@ -49,8 +50,9 @@ func (l driverLog) Watch(ctx context.Context, _ func()) {
 // logTimeout leaves most of a run to NVML.
 const logTimeout = 5 * time.Second
 
-// explain returns the GPUs for which the driver is at fault, and the result for them. An unreadable log explains none.
-func (l driverLog) explain(ctx context.Context, unlisted []string) (explained []string, _ health.Result) {
+// explain returns the GPUs that the driver has declined, and the result for them. The driver is at fault unless it works with
+// their model. An unreadable log explains none.
+func (l driverLog) explain(ctx context.Context, unlisted []string, modelWorks func(address string) bool) (explained []string, _ health.Result) {
 	if len(unlisted) == 0 {
 		return nil, health.Result{}
 	}
@@ -76,6 +78,9 @@ func (l driverLog) explain(ctx context.Context, unlisted []string) (explained []
 		return nil, health.Result{}
 	}
 	r := probes.ResultFor(devicesReasons, GPUNotDriven, "the driver cannot use GPU %s: %s", joinSorted(explained), joinSorted(causes))
+	if !slices.ContainsFunc(explained, func(address string) bool { return !modelWorks(address) }) {
+		r = rejection(explained)
+	}
 	r.KernelLog = health.NewKernelLog(evidence...)
 	return explained, r
 }

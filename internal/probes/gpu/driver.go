@@ -17,6 +17,7 @@ import (
 // Reasons reported by the gpu-driver check.
 const (
 	GPUNotDriven        = "GPUNotDriven"
+	GPURejected         = "GPURejected"
 	DeviceNodeMissing   = "DeviceNodeMissing"
 	DriverModuleMissing = "DriverModuleMissing"
 	DriverUnreadable    = "DriverUnreadable"
@@ -27,6 +28,7 @@ var driverReasons = reasons.Table{
 	driverNotLoaded,
 	gpuNotDriven,
 	{Name: DeviceNodeMissing, Severity: reasons.Fatal, Class: reasons.NotHardware, Driver: reasons.DriverAbsent, Description: "one of the driver's device nodes is missing, so applications cannot use the GPU", Action: "create the device nodes by running nvidia-modprobe -c0 -u or nvidia-smi as root, and make sure that nvidia-persistenced is enabled"},
+	gpuRejected,
 	{Name: DriverModuleMissing, Severity: reasons.Degraded, Description: "a kernel module that the configuration requires is not loaded", Action: "load the module named in the message, and configure it to load at boot"},
 	{Name: DriverUnreadable, Severity: reasons.Unknown, Description: "the driver's state could not be read", Action: "see the message; the agent needs the host's /sys, /proc and /dev"},
 	pciUnreadable,
@@ -99,12 +101,29 @@ func (p driverProbe) checkAMD(found nvidia.Inventory) health.Result {
 	case state != nvidia.ModuleLive:
 		return *driverResult(DriverNotLoaded, "the kernel module amdgpu is %s", cmp.Or(state, "not loaded"))
 	}
+	if rejected := rejectedGPUs(p.machine, found.AMD); len(rejected) == len(unbound) {
+		return rejection(rejected)
+	}
 	return *driverResult(GPUNotDriven, "the driver amdgpu does not manage GPU %s", joinSorted(unbound))
+}
+
+// rejectedGPUs returns the GPUs without a driver whose model the vendor's driver has accepted at another address. The
+// driver probes all GPUs before its module is live.
+func rejectedGPUs(machine *nvidia.System, gpus []nvidia.PCIDevice) []string {
+	accepted := addresses(slices.DeleteFunc(slices.Clone(gpus), func(d nvidia.PCIDevice) bool { return d.Driver != "nvidia" && d.Driver != "amdgpu" }))
+	return addresses(slices.DeleteFunc(slices.Clone(gpus), func(d nvidia.PCIDevice) bool {
+		return d.Driver != "" || d.Unresponsive || !machine.SharesModel(d.Address, accepted)
+	}))
+}
+
+// rejection is not fatal, so that the checks of the other GPUs go on. It is the zero Result for no GPUs.
+func rejection(rejected []string) health.Result {
+	return deviceFault(reasons.Table{gpuRejected}, GPURejected, "the driver works with others of its model, but rejects GPU ", rejected)
 }
 
 func (p driverProbe) checkNVIDIA(found nvidia.Inventory) health.Result {
 	var faults health.Result
-	for _, check := range []func(nvidia.Inventory) (*health.Result, error){p.checkModule, p.checkBinding, p.checkDeviceNodes, p.checkRequiredModules} {
+	for _, check := range []func(nvidia.Inventory) (*health.Result, error){p.checkModule, p.checkBinding, p.checkDeviceNodes, p.checkRejections, p.checkRequiredModules} {
 		r, err := check(found)
 		switch {
 		case err != nil:
@@ -141,8 +160,9 @@ func (p driverProbe) checkModule(nvidia.Inventory) (*health.Result, error) {
 // reports.
 func (p driverProbe) checkBinding(found nvidia.Inventory) (*health.Result, error) {
 	var unmanaged []string
+	rejected := rejectedGPUs(p.machine, found.GPUs)
 	for _, d := range found.GPUs {
-		if d.Unresponsive {
+		if d.Unresponsive || slices.Contains(rejected, d.Address) {
 			continue
 		}
 		known, err := p.machine.DriverGPUInfo(d.Address)
@@ -161,6 +181,10 @@ func (p driverProbe) checkBinding(found nvidia.Inventory) (*health.Result, error
 		return driverResult(GPUNotDriven, "the driver does not manage GPU %s", joinSorted(unmanaged)), nil
 	}
 	return nil, nil
+}
+
+func (p driverProbe) checkRejections(found nvidia.Inventory) (*health.Result, error) {
+	return new(rejection(rejectedGPUs(p.machine, found.GPUs))), nil
 }
 
 // checkDeviceNodes verifies that the driver's device nodes exist.

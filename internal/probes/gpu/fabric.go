@@ -2,16 +2,13 @@ package gpu
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"io/fs"
 	"math/bits"
 	"slices"
 	"time"
 
 	"github.com/fettle-dev/fettle/internal/health"
 	"github.com/fettle-dev/fettle/internal/host/hostfs"
-	"github.com/fettle-dev/fettle/internal/host/hostlayout"
 	"github.com/fettle-dev/fettle/internal/host/nvidia/protocol"
 	"github.com/fettle-dev/fettle/internal/host/systemd"
 	"github.com/fettle-dev/fettle/internal/probes"
@@ -134,13 +131,13 @@ func (p *fabricProbe) Run(ctx context.Context) health.Result {
 	return unknownIfCallsFailed(fabricReasons, result, sample.Devices, "nvmlDeviceGetGpuFabricInfo")
 }
 
-// readUnits returns no units on a host without systemd or D-Bus. Only the state that the GPUs report counts there.
+// readUnits returns no units on a host without systemd or access to D-Bus. Only the state that the GPUs report counts there.
 func (p *fabricProbe) readUnits(ctx context.Context) ([]systemd.Unit, error) {
 	if p.systemd == nil {
 		return nil, nil
 	}
 	units, err := p.systemd.Units(ctx, fabricManagerUnit, imexUnit)
-	if errors.Is(err, fs.ErrNotExist) && !hostlayout.HasDBus(p.host) {
+	if systemd.IsOutOfReach(p.host, err) {
 		return nil, nil
 	}
 	if _, absent := p.host.Stat(containerManager); absent == nil { // the host's unit is left over

@@ -15,11 +15,9 @@ import (
 	"github.com/fettle-dev/fettle/internal/decide/parts"
 	"github.com/fettle-dev/fettle/internal/gpunames"
 	"github.com/fettle-dev/fettle/internal/host/hostlayout"
+	"github.com/fettle-dev/fettle/internal/host/unixgrpc"
 	"github.com/fettle-dev/fettle/internal/probes"
 )
-
-// maxPodList is the maximum size of the kubelet's list, in bytes. It has every device and exclusive CPU of every pod.
-const maxPodList = 1 << 20
 
 // ListPods returns the pods, as NAMESPACE/NAME, to which the kubelet has assigned the GPU that each subject names. The empty subject
 // names all GPUs. A MIG device counts for its GPU only if its ID names that. It returns nil on a host without a kubelet.
@@ -27,7 +25,7 @@ func ListPods(ctx context.Context, env probes.Env, hardware *fettlev1alpha1.Host
 	var response *podresourcesv1.ListPodResourcesResponse
 	socket := hostlayout.KubeletPath(env.Host, podResourcesFile)
 	dialErr, err := env.Sockets.Call(socketPath(env.Host, socket), func(conn grpc.ClientConnInterface) (err error) {
-		response, err = podresourcesv1.NewPodResourcesListerClient(conn).List(ctx, &podresourcesv1.ListPodResourcesRequest{}, grpc.MaxCallRecvMsgSize(maxPodList))
+		response, err = podresourcesv1.NewPodResourcesListerClient(conn).List(ctx, &podresourcesv1.ListPodResourcesRequest{}, unixgrpc.LargeResponse)
 		return err
 	})
 	switch {

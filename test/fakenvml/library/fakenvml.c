@@ -29,6 +29,7 @@
 
 enum { SUCCESS = 0, INVALID_ARGUMENT = 2, NOT_SUPPORTED = 3, NOT_FOUND = 6, INSUFFICIENT_SIZE = 7, TIMEOUT = 10, VERSION_MISMATCH = 25 };
 enum { MAX_LINES = 2048, MAX_DEVICES = 32, MAX_PARTS = 7 };
+enum { RECOVERY_EVENTS = 215 }; /* a field */
 
 typedef struct device {
 	int index, part; /* part is -1 for the GPU itself */
@@ -229,10 +230,11 @@ int nvmlDeviceGetEccMode(device *d, unsigned *current, unsigned *pending) {
 }
 
 /* ecc.volatile and ecc.aggregate count uncorrected errors. */
+/* The corrected errors are the fields 3 and 5. */
 int nvmlDeviceGetTotalEccErrors(device *d, unsigned type, unsigned since, unsigned long long *count) {
 	ENTER(d);
-	if (type != 1) return INVALID_ARGUMENT;
-	NUMBER(d, since == 0 ? "ecc.volatile" : "ecc.aggregate", count);
+	if (type == 0) NUMBER(d, since == 0 ? "field.3" : "field.5", count);
+	else NUMBER(d, since == 0 ? "ecc.volatile" : "ecc.aggregate", count);
 	return SUCCESS;
 }
 
@@ -275,8 +277,15 @@ typedef struct {
 	} value;
 } field_value;
 
+/* Like a GB200, it answers no call that asks for an ECC total together with the recoveries of links. */
 int nvmlDeviceGetFieldValues(device *d, int count, field_value *values) {
+	int ecc = 0, recoveries = 0;
 	ENTER(d);
+	for (int i = 0; i < count; i++) {
+		ecc |= values[i].field >= 3 && values[i].field <= 6;
+		recoveries |= values[i].field == RECOVERY_EVENTS;
+	}
+	if (ecc && recoveries) return NOT_SUPPORTED;
 	for (int i = 0; i < count; i++) {
 		field_value *v = &values[i];
 		char key[32];

@@ -62,8 +62,11 @@ func (r *deviceReader) readMemory() {
 	var ecc, nextECC nvml.EnableState
 	if r.try(func() (ret nvml.Return) { ecc, nextECC, ret = r.handle.GetEccMode(); return ret }, "nvmlDeviceGetEccMode") {
 		r.ECC = &wire.ECC{Enabled: ecc == nvml.FEATURE_ENABLED, ChangePending: ecc != nextECC}
-		r.ECC.Volatile = r.readUncorrected(nvml.VOLATILE_ECC)
-		r.ECC.Aggregate = r.readUncorrected(nvml.AGGREGATE_ECC)
+		r.ECC.Volatile = r.readECCErrors(nvml.MEMORY_ERROR_TYPE_UNCORRECTED, nvml.VOLATILE_ECC)
+		r.ECC.Aggregate = r.readECCErrors(nvml.MEMORY_ERROR_TYPE_UNCORRECTED, nvml.AGGREGATE_ECC)
+		if corrected := r.readECCErrors(nvml.MEMORY_ERROR_TYPE_CORRECTED, nvml.VOLATILE_ECC); corrected != nil {
+			r.ECC.Corrected = *corrected
+		}
 	}
 	var rows wire.RemappedRows
 	if r.try(func() (ret nvml.Return) {
@@ -111,10 +114,10 @@ func unsupportedIfRejected(ret nvml.Return) nvml.Return {
 	}
 }
 
-func (r *deviceReader) readUncorrected(since nvml.EccCounterType) *uint64 {
+func (r *deviceReader) readECCErrors(kind nvml.MemoryErrorType, since nvml.EccCounterType) *uint64 {
 	var n uint64
 	if r.ECC.Enabled && r.try(func() (ret nvml.Return) {
-		n, ret = r.handle.GetTotalEccErrors(nvml.MEMORY_ERROR_TYPE_UNCORRECTED, since)
+		n, ret = r.handle.GetTotalEccErrors(kind, since)
 		return ret
 	}, "nvmlDeviceGetTotalEccErrors") {
 		return &n

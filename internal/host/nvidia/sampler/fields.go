@@ -11,20 +11,23 @@ import (
 	wire "github.com/fettle-dev/fettle/internal/host/nvidia/protocol"
 )
 
-// readFields reads, in one call, the values that have a field ID and no dedicated function.
+// readFields reads the values that have a field ID and no dedicated function. The links' counters have a call of their own,
+// because NVML can reject a whole call for a mix of fields, as on GB200.
 func (r *deviceReader) readFields() {
-	queried := []nvml.FieldValue{
+	r.queryFields([]nvml.FieldValue{
 		{FieldId: nvml.FI_DEV_GET_GPU_RECOVERY_ACTION},
-		{FieldId: nvml.FI_DEV_ECC_SBE_VOL_TOTAL},
 		{FieldId: nvml.FI_DEV_RETIRED_SBE},
 		{FieldId: nvml.FI_DEV_RETIRED_DBE},
 		{FieldId: nvml.FI_DEV_MEMORY_TEMP},
 		{FieldId: nvml.FI_DEV_TEMPERATURE_SLOWDOWN_TLIMIT},
-	}
-	firstLinkField := len(queried)
-	queried = append(queried, linkFields(len(r.Links))...)
+	})
+	r.LinkErrors = sumLinkErrors(r.queryFields(linkFields(len(r.Links))))
+}
+
+// queryFields returns the fields with their values, or nil if the call fails.
+func (r *deviceReader) queryFields(queried []nvml.FieldValue) []nvml.FieldValue {
 	if !r.try(func() nvml.Return { return r.handle.GetFieldValues(queried) }, "nvmlDeviceGetFieldValues") {
-		return
+		return nil
 	}
 	for _, f := range queried {
 		switch code := wire.Code(f.NvmlReturn); code {
@@ -38,7 +41,7 @@ func (r *deviceReader) readFields() {
 			}
 		}
 	}
-	r.LinkErrors = sumLinkErrors(queried[firstLinkField:])
+	return queried
 }
 
 func (r *deviceReader) setField(field uint32, value int64) {
@@ -49,10 +52,6 @@ func (r *deviceReader) setField(field uint32, value int64) {
 		r.temperature().Memory = new(int(value))
 	case nvml.FI_DEV_TEMPERATURE_SLOWDOWN_TLIMIT:
 		r.temperature().SlowdownMargin = new(int(value))
-	case nvml.FI_DEV_ECC_SBE_VOL_TOTAL:
-		if r.ECC != nil && r.ECC.Enabled && value > 0 {
-			r.ECC.Corrected = uint64(value)
-		}
 	case nvml.FI_DEV_RETIRED_SBE, nvml.FI_DEV_RETIRED_DBE:
 		r.RetiredPages += int(value)
 	}
