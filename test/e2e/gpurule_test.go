@@ -60,11 +60,11 @@ func TestGPURuleNeverBlocksTheDriver(t *testing.T) {
 	runDriver("second-driver")
 }
 
-// newPodIsScheduled creates a pod without tolerations, and returns a check of its condition PodScheduled.
-func newPodIsScheduled(t *testing.T, s *stack.Stack, name string, want corev1.ConditionStatus) func(context.Context) error {
+// newPodIsScheduled creates a pod with only these tolerations, and returns a check of its condition PodScheduled.
+func newPodIsScheduled(t *testing.T, s *stack.Stack, name string, want corev1.ConditionStatus, tolerations ...corev1.Toleration) func(context.Context) error {
 	pod := &corev1.Pod{
 		ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: name},
-		Spec:       corev1.PodSpec{Containers: []corev1.Container{{Name: name, Image: "example.com/" + name}}},
+		Spec:       corev1.PodSpec{Containers: []corev1.Container{{Name: name, Image: "example.com/" + name}}, Tolerations: tolerations},
 	}
 	must.NoError(t, s.Client.Create(t.Context(), pod))
 	return func(ctx context.Context) error {

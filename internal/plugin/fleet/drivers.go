@@ -156,20 +156,24 @@ func (e *nodeExplainer) explainDrivers() {
 	}
 }
 
-// explainDevicePlugin explains a device plugin or DRA driver that is absent from a tainted node.
-func (e *nodeExplainer) explainDevicePlugin() {
-	isAbsent := func(c fettlev1alpha1.HostCheck) bool {
-		return slices.Contains([]string{"DevicePluginMissing", "DevicePluginDown", computeDomainDown}, c.Reason)
+// explainPlugins explains a device plugin, a DRA driver or a CSI driver that is absent from a tainted node.
+func (e *nodeExplainer) explainPlugins() {
+	health := e.healthOf(e.node.Name)
+	reports := func(reasons ...string) bool {
+		return health.Reporting && slices.ContainsFunc(health.Checks, func(c fettlev1alpha1.HostCheck) bool { return slices.Contains(reasons, c.Reason) })
 	}
-	if health := e.healthOf(e.node.Name); !health.Reporting || !slices.ContainsFunc(health.Checks, isAbsent) && stoppedDRADriver(health) == "" {
-		return
-	}
+	lacksGPUs := reports("DevicePluginMissing", "DevicePluginDown", computeDomainDown) || health.Reporting && stoppedDRADriver(health) != ""
 	for i := range e.OtherDaemonSets {
 		d := &e.OtherDaemonSets[i]
-		plugin := "device plugin"
-		if isDRAPlugin(d) {
+		var plugin string
+		switch {
+		case lacksGPUs && isDRAPlugin(d):
 			plugin = "DRA driver"
-		} else if !isDevicePlugin(d) {
+		case lacksGPUs && isDevicePlugin(d):
+			plugin = "device plugin"
+		case reports("CSIDriverMissing") && isCSIDriver(d):
+			plugin = "CSI driver"
+		default:
 			continue
 		}
 		if gap := e.tolerationGapOf(d, []corev1.Node{*e.node}); len(gap.tainted) > 0 {

@@ -60,6 +60,11 @@ func isDevicePlugin(d *appsv1.DaemonSet) bool {
 	return hasContainer(d, "nvidia-device-plugin", "nvidia-device-plugin-ctr")
 }
 
+// isCSIDriver recognizes the node plugin of a CSI driver by node-driver-registrar, whose container has several names.
+func isCSIDriver(d *appsv1.DaemonSet) bool {
+	return slices.ContainsFunc(d.Spec.Template.Spec.Containers, func(c corev1.Container) bool { return strings.Contains(c.Name+" "+c.Image, "registrar") })
+}
+
 // computeDomainContainer runs NVIDIA's DRA driver for ComputeDomains. The agent reports its absence as computeDomainDown.
 const computeDomainContainer, computeDomainDown = "compute-domains", "ComputeDomainDriverDown"
 

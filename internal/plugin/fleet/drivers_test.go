@@ -111,10 +111,12 @@ func TestWhyExplainsWhatATaintStops(t *testing.T) {
 		"no permission":                 {texts{upgrading, `otherDaemonSetsForbidden: true`}, texts{"permission to list DaemonSets"}},
 		"absent device plugin":          {texts{plugin, noPlugin, tainted}, texts{"device plugin can start", "example.com/net", "pod template"}},
 		"absent DRA driver":             {texts{draPlugin, stoppedDRA, tainted}, texts{"ns/dra-driver-nvidia-gpu-kubelet-plugin", "DRA driver can start", "Helm values"}},
-		"crashed DRA driver":            {texts{draPlugin, stoppedDRA}, texts{"gpu.nvidia.com is missing", "stays Running"}},
-		"device plugin after DRA":       {texts{stoppedDRA, `nodes: [{status: {allocatable: {nvidia.com/gpu: 8}}}]`}, texts{"!gpu.nvidia.com"}},
-		"device plugin that runs":       {texts{plugin, tainted}, texts{"!" + reasonTaintNotTolerated}},
-		"absent without a taint":        {texts{plugin, noPlugin}, texts{"!" + reasonTaintNotTolerated}},
+		"absent CSI driver": {texts{driverSpec(`containers: [{name: node-driver-registrar}]`), failingCheck("csi-drivers", "CSIDriverMissing"), tainted},
+			texts{"CSI driver can start", "example.com/net", "{key: readiness.k8s.io/storage, operator: Exists}", "pod template"}},
+		"crashed DRA driver":      {texts{draPlugin, stoppedDRA}, texts{"gpu.nvidia.com is missing", "stays Running"}},
+		"device plugin after DRA": {texts{stoppedDRA, `nodes: [{status: {allocatable: {nvidia.com/gpu: 8}}}]`}, texts{"!gpu.nvidia.com"}},
+		"device plugin that runs": {texts{plugin, tainted}, texts{"!" + reasonTaintNotTolerated}},
+		"absent without a taint":  {texts{plugin, noPlugin}, texts{"!" + reasonTaintNotTolerated}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			why, _ := cluster(t, test.changes...).WhyNode("a", hints)

@@ -88,7 +88,7 @@ var nodeSteps = []func(*nodeExplainer){
 	(*nodeExplainer).explainSafety,
 	(*nodeExplainer).explainWork,
 	(*nodeExplainer).explainDrivers,
-	(*nodeExplainer).explainDevicePlugin,
+	(*nodeExplainer).explainPlugins,
 	(*nodeExplainer).explainStrandedPods,
 	(*nodeExplainer).explainMovedParts,
 	(*nodeExplainer).offerSilence,

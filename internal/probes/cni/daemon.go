@@ -38,7 +38,7 @@ var daemonReasons = reasons.Table{
 	{Name: DaemonUnknown, Severity: reasons.Unknown, Description: "an error on the agent's side prevented it from querying the network plugin's daemon", Action: "see the message; allow the agent to connect to the socket; the host may also be out of file descriptors"},
 	{Name: DaemonUnhealthy, External: true, Severity: reasons.Degraded, Description: "the network plugin's daemon responds with an error, whose cause may be outside this node", Action: "see the message, and read the log of the network plugin's pod on this node"},
 	{Name: DaemonUnconfirmed, Severity: reasons.Degraded, Description: "the network plugin seems to be broken, but its address or the CNI directory is only a guess", Action: "check the network plugin's pod on this node; set configDir if the message names a directory that the runtime does not use"},
-	{Name: PluginRemoved, External: true, Severity: reasons.Degraded, Description: "Multus has left the CNI configuration, so new pods start without their secondary networks", Action: "check the Multus pod on this node; if Multus was uninstalled, run the command in the message"},
+	{Name: PluginRemoved, External: true, Severity: reasons.Degraded, Description: "Multus has left the CNI configuration, so new pods start without their secondary networks", Action: "check the Multus pod on this node; another plugin may have renamed its file; if Multus was uninstalled, see the message"},
 	{Name: KubeconfigUnreadable, Severity: reasons.Degraded, Description: "the network plugin's kubeconfig could not be read, so its token was not checked", Action: "see the message; if the file is missing or invalid, delete the network plugin's pod on this node"},
 }
 
@@ -55,7 +55,7 @@ type DaemonOptions struct {
 var Daemon = probes.Define(probes.Kind{
 	Name:        "cni-daemon",
 	Condition:   "fettle.dev/NetworkReady",
-	Description: "Queries the daemon of Cilium, Calico, the AWS VPC CNI, Azure CNI, OVN-Kubernetes or Multus. Checks that flannel has started, and that no plugin's token has expired.",
+	Description: "Queries the daemon of Cilium, Calico, the AWS VPC CNI, Azure CNI, OVN-Kubernetes or Multus. Checks that flannel has started and still runs, and that no plugin's token has expired.",
 	Reads:       "the CNI configuration, the plugin's kubeconfig, flannel's subnet file, the daemon's health endpoint and, if that is not found, the list of processes",
 	Needs:       "root and the host's network namespace",
 	Costs:       "a few small file reads, and one local request per daemon",
@@ -82,7 +82,7 @@ type daemonProbe struct {
 	dirGuessed bool
 	// dependencies belong to the last valid configuration. Daemons rewrite or remove the file when they restart.
 	dependencies []*dependency
-	removable    removableDaemon
+	multus       multusRecord
 }
 
 // dependency is a daemon or a file that a plugin needs.
@@ -106,7 +106,7 @@ type dependencyBaseline struct {
 }
 
 func (p *daemonProbe) Run(ctx context.Context) health.Result {
-	p.env.Baselines.Load(removableBaseline, &p.removable)
+	p.env.Baselines.Load(multusBaseline, &p.multus)
 	if plugins, ok := p.loadPlugins(); ok {
 		p.setDependencies(plugins)
 		p.trackRemoval(plugins, time.Now())
@@ -238,16 +238,18 @@ func (p *daemonProbe) newDependencies(facts pluginFacts, keys pluginKeys) (all [
 		client := &daemonClient{host: p.env.Host, dial: p.dial, facts: facts, addresses: facts.addresses(keys)}
 		all = append(all, &dependency{key: keyPrefix + client.addresses[0], client: client, probe: probes.TolerateSlowness(facts.daemon, client)})
 	}
-	addFile := func(file string, check func(string) health.Result) {
+	addFile := func(file string, probe probes.Probe) {
 		if path.IsAbs(file) {
-			all = append(all, &dependency{key: keyPrefix + file, probe: probes.Func(func(context.Context) health.Result { return check(file) })})
+			all = append(all, &dependency{key: keyPrefix + file, probe: probe})
 		}
 	}
 	if facts.kubeconfig != nil {
-		addFile(facts.kubeconfig(keys), func(file string) health.Result { return checkToken(p.env.Host, file, time.Now()) })
+		file := facts.kubeconfig(keys)
+		addFile(file, probes.Func(func(context.Context) health.Result { return checkToken(p.env.Host, file, time.Now()) }))
 	}
 	if facts.subnetFile != nil {
-		addFile(facts.subnetFile(keys), func(file string) health.Result { return checkFlannel(p.env.Host, file) })
+		file := facts.subnetFile(keys)
+		addFile(file, &flannelProbe{env: p.env, file: file})
 	}
 	return all
 }

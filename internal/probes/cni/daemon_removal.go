@@ -12,49 +12,60 @@ import (
 	"github.com/fettle-dev/fettle/internal/text"
 )
 
-// removableBaseline is the baseline key for removableDaemon.
-const removableBaseline = "cni-daemon/removable"
+// multusBaseline is the baseline key for multusRecord.
+const multusBaseline = "cni-daemon/removable"
 
-// removableDaemon is the daemon of Multus, which deletes its configuration when it stops. The runtime then uses the next file, so
-// pods still start.
-type removableDaemon struct {
-	Name   string `json:"name"`
-	Socket string `json:"socket"`
-	// Removed is when another configuration replaced the daemon's, or zero.
+// multusRecord is the Multus that has been part of the configuration in this boot. It may delete its file when it stops, and
+// other plugins rename it. The runtime then uses the next file, so pods still start.
+type multusRecord struct {
+	Name string `json:"name"`
+	// OwnFile is the socket or the kubeconfig, if its directory belongs to Multus. Deleting that directory confirms an uninstall.
+	OwnFile string `json:"socket"`
+	// Removed is when another configuration replaced that of Multus, or zero.
 	Removed time.Time `json:"removed"`
 }
 
-// trackRemoval records whether that daemon is part of the current configuration.
+// trackRemoval records whether Multus is part of the current configuration.
 func (p *daemonProbe) trackRemoval(plugins []*libcni.PluginConfig, now time.Time) {
-	i := slices.IndexFunc(p.dependencies, func(d *dependency) bool { return d.client != nil && d.client.facts.daemon == multusDaemon })
+	thick := slices.IndexFunc(p.dependencies, func(d *dependency) bool { return d.client != nil && d.client.facts.daemon == multusDaemon })
+	thin := slices.IndexFunc(plugins, isMultus)
 	switch {
-	case i >= 0:
-		client := p.dependencies[i].client
-		p.removable = removableDaemon{Name: client.facts.daemon, Socket: client.addresses[0]}
-	case p.removable.Name == "":
+	case thick >= 0:
+		p.multus = multusRecord{Name: multusDaemon, OwnFile: p.dependencies[thick].client.addresses[0]}
+	case thin >= 0:
+		p.multus = multusRecord{Name: "multus"}
+		if file := keysOf(plugins[thin]).Kubeconfig; path.Base(path.Dir(file)) == "multus.d" && p.hasDirOf(file) {
+			p.multus.OwnFile = file
+		}
+	case p.multus.Name == "":
 		return
-	case slices.ContainsFunc(plugins, isMultus): // the thin plugin has replaced the thick one
-		p.removable = removableDaemon{}
-	case p.removable.Removed.IsZero():
-		p.removable.Removed = now
+	case p.multus.Removed.IsZero():
+		p.multus.Removed = now
 	}
-	p.env.Baselines.Save(removableBaseline, p.removable)
+	p.env.Baselines.Save(multusBaseline, p.multus)
 }
 
-// removalResult returns the result for a daemon that has left the configuration, or false if there is none. It is never
-// fatal, because an uninstall looks the same on every node. Deleting the socket's directory confirms an uninstall.
+func (p *daemonProbe) hasDirOf(file string) bool {
+	_, err := p.env.Host.Stat(path.Dir(file))
+	return !isNotExist(err)
+}
+
+// removalResult returns the result for a Multus that has left the configuration, or false if there is none. It is never
+// fatal, because an uninstall has the same effect on every node.
 func (p *daemonProbe) removalResult(now time.Time) (health.Result, bool) {
-	d := p.removable
-	if d.Removed.IsZero() {
+	m := p.multus
+	remedy := "reboot"
+	switch {
+	case m.Removed.IsZero():
 		return health.Result{}, false
-	}
-	if now.Sub(d.Removed) < p.RestartGrace {
-		return probes.OK("%s may be restarting", d.Name), true
-	}
-	dir := path.Dir(d.Socket)
-	if _, err := p.env.Host.Stat(dir); isNotExist(err) {
+	case now.Sub(m.Removed) < p.RestartGrace:
+		return probes.OK("%s may be restarting", m.Name), true
+	case m.OwnFile == "":
+	case !p.hasDirOf(m.OwnFile):
 		return health.Result{}, false
+	default:
+		remedy += " or run on the host: rm -df " + text.ShellWord(m.OwnFile) + " " + text.ShellWord(path.Dir(m.OwnFile))
 	}
 	return probes.ResultFor(daemonReasons, PluginRemoved, "new pods get no secondary networks until the CNI configuration of %s is back; "+
-		"to clear this after an uninstall, reboot or run on the host: rm -df %s %s", d.Name, text.ShellWord(d.Socket), text.ShellWord(dir)).About(d.Name), true
+		"to clear this after an uninstall, %s", m.Name, remedy).About(m.Name), true
 }

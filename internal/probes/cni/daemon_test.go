@@ -537,6 +537,25 @@ func TestMultusThatLeavesAnotherConfigurationIsDegraded(t *testing.T) {
 	}
 }
 
+func TestThinMultusThatIsDisplacedIsDegraded(t *testing.T) {
+	const own = "/etc/cni/net.d/multus.d/multus.kubeconfig"
+	for kubeconfig, remedy := range map[string]string{own: "rm -df " + own + " /etc/cni/net.d/multus.d", "/etc/kubernetes/kubelet.conf": "reboot"} {
+		simulate(t, `{"type": "multus", "kubeconfig": "`+kubeconfig+`", "delegates": [{"type": "ptp"}]}`, func(n *node) {
+			n.write(kubeconfig, "apiVersion: v1")
+			n.expect(health.ReasonOK)
+			n.configure(`{"type": "bridge"}`)
+			n.expectFor(defaultRestartGrace, health.ReasonOK)
+			if r := n.expect(PluginRemoved); !strings.HasSuffix(r.Message, remedy) {
+				n.Errorf("got %q, want it to end with %q", r.Message, remedy)
+			}
+			if kubeconfig == own {
+				n.remove(filepath.Dir(own))
+				n.expect(health.ReasonNotApplicable)
+			}
+		})
+	}
+}
+
 func TestOVNBelowMultusRemovesItsConfigurationWhenItStops(t *testing.T) {
 	for _, file := range []string{"/run/multus/cni/net.d/" + ovnConfig, "/etc/cni/net.d/" + ovnConfig} {
 		simulate(t, `{"type": "multus-shim", "clusterNetwork": "/host`+file+`"}`, func(n *node) {

@@ -2,10 +2,13 @@ package cni
 
 import (
 	"cmp"
+	"context"
 	"strings"
+	"time"
 
 	"github.com/fettle-dev/fettle/internal/health"
 	"github.com/fettle-dev/fettle/internal/host/hostfs"
+	"github.com/fettle-dev/fettle/internal/host/hostlayout"
 	"github.com/fettle-dev/fettle/internal/probes"
 )
 
@@ -34,13 +37,45 @@ func readFlannelRanges(host *hostfs.Root, file string) ([]rangeSet, error) {
 	return sets, nil
 }
 
-// checkFlannel reports whether flannel's daemon has started. The plugin needs only its file, which a reboot removes.
-func checkFlannel(host *hostfs.Root, file string) health.Result {
-	switch ranges, err := readFlannelRanges(host, file); {
+// flannelBaseline is the baseline key for flannelProbe.ran.
+const flannelBaseline = "cni-daemon/flanneld"
+
+// flannelProbe reports whether flannel's daemon has started, and still runs. The plugin needs only the daemon's file, which
+// outlasts the daemon until a reboot. But without the daemon, the node's pods cannot reach nodes that join later.
+type flannelProbe struct {
+	env  probes.Env
+	file string
+	// ran is true if flanneld has had a process of its own in this boot. k3s embeds it.
+	ran bool
+	// written is the time of the file at the last search. Each start of flanneld writes the file.
+	written   time.Time
+	processes hostlayout.ProcessSearch
+}
+
+func (p *flannelProbe) Run(context.Context) health.Result {
+	switch ranges, err := readFlannelRanges(p.env.Host, p.file); {
 	case err != nil:
 		return probes.ResultFor(daemonReasons, DaemonUnknown, "%s: %v", flannelDaemon, err)
 	case len(ranges) == 0:
-		return probes.ResultFor(daemonReasons, DaemonDown, "%s has not written the node's subnet to %s", flannelDaemon, file).About(flannelDaemon)
+		return probes.ResultFor(daemonReasons, DaemonDown, "%s has not written the node's subnet to %s", flannelDaemon, p.file).About(flannelDaemon)
+	case p.isGone():
+		return probes.ResultFor(daemonReasons, DaemonDown, "%s no longer runs", flannelDaemon).About(flannelDaemon)
 	}
-	return probes.OK("%s has written %s", flannelDaemon, file)
+	return probes.OK("%s has written %s", flannelDaemon, p.file)
+}
+
+func (p *flannelProbe) isGone() bool {
+	p.env.Baselines.Load(flannelBaseline, &p.ran)
+	if info, err := p.env.Host.Stat(p.file); err == nil && !p.ran {
+		if info.ModTime().Equal(p.written) { // a search that finds nothing lists all processes
+			return false
+		}
+		p.written = info.ModTime()
+	}
+	running, known := p.processes.Find(p.env.Host, hostlayout.Command{NamePrefix: flannelDaemon, HostNetwork: true})
+	if running && !p.ran {
+		p.ran = true
+		p.env.Baselines.Save(flannelBaseline, true)
+	}
+	return p.ran && known && !running
 }

@@ -2,6 +2,7 @@ package cni
 
 import (
 	"testing"
+	"time"
 
 	"github.com/fettle-dev/fettle/internal/health"
 )
@@ -30,4 +31,39 @@ func TestFlannelNeedsItsSubnetFile(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestFlanneldThatStaysGoneIsDown(t *testing.T) {
+	simulate(t, `{"type": "flannel"}`, func(n *node) {
+		defer func() { n.env.Baselines.Close() }()
+		n.restartAgent("first")
+		n.write("/run/flannel/subnet.env", "FLANNEL_SUBNET=10.244.1.1/24\n")
+		n.process(900, "/opt/bin/flanneld --ip-masq")
+		n.expect(health.ReasonOK)
+
+		n.remove("/proc/900") // a rolling update
+		n.expectFor(defaultRestartGrace, health.ReasonOK)
+		n.process(901, "/opt/bin/flanneld --ip-masq")
+		n.expectFor(5*time.Minute, health.ReasonOK)
+
+		n.remove("/proc/901")
+		n.expectFor(defaultRestartGrace, health.ReasonOK)
+		n.expect(DaemonDown)
+		n.restartAgent("first")
+		n.expect(DaemonDown)
+		n.process(902, "/opt/bin/flanneld --ip-masq")
+		n.expect(health.ReasonOK)
+	})
+}
+
+func TestEmbeddedFlannelNeedsNoProcess(t *testing.T) {
+	simulate(t, `{"type": "flannel"}`, func(n *node) {
+		n.write("/run/flannel/subnet.env", "FLANNEL_SUBNET=10.244.1.1/24\n")
+		n.write("/proc/1/net/dev", "")
+		n.process(900, "/opt/bin/flanneld") // in a tenant's pod
+		n.write("/proc/900/net/dev", "")
+		n.expect(health.ReasonOK)
+		n.remove("/proc/900")
+		n.expectFor(10*time.Minute, health.ReasonOK)
+	})
 }
