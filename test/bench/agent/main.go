@@ -2,7 +2,8 @@
 // libraries.
 //
 // Both run as units on one systemd machine with 200 extra mounts and 500 extra processes. The agent uses its default
-// profile and a real API server. A second agent runs on such a machine with the hardware of package gpuserver.
+// profile and a real API server. Further agents run on such machines with the hardware of package gpuserver: a quiet one, and two
+// whose mount tables keep changing.
 // The command prints memory, CPU time, forks, and read and write calls next to their
 // budgets, but does not enforce the budgets. It requires root and `make build`.
 package main
@@ -36,6 +37,12 @@ const (
 	sampleInterval   = 5 * time.Second
 )
 
+// busyServers are GPU servers with a mount change every two seconds.
+var busyServers = []struct {
+	name, label string
+	mounts      int
+}{{"busy", "changing mounts", mounts}, {"crowded", "3,000 of them", 3000}}
+
 func main() {
 	minutes := flag.Float64("minutes", 3, "how long to measure")
 	reference := flag.String("reference", "", "path of another nodeagent binary, which runs on a second machine for comparison")
@@ -61,6 +68,9 @@ func run(ctx context.Context, w io.Writer, span time.Duration, reference string)
 	}
 	defer func() { err = errors.Join(err, hardware.Close()) }()
 	nodes := []string{machine, gpuMachine}
+	for _, busy := range busyServers {
+		nodes = append(nodes, busy.name)
+	}
 	if reference != "" {
 		nodes = append(nodes, referenceMachine)
 	}
@@ -78,6 +88,11 @@ func run(ctx context.Context, w io.Writer, span time.Duration, reference string)
 	}
 	for _, name := range nodes {
 		if err := addLoad(ctx, s.Node(name).Machine); err != nil {
+			return err
+		}
+	}
+	for _, busy := range busyServers {
+		if err := errors.Join(hardware.Install(ctx, s, busy.name), changeMounts(ctx, s.Node(busy.name).Machine, busy.mounts)); err != nil {
 			return err
 		}
 	}
@@ -123,7 +138,11 @@ func run(ctx context.Context, w io.Writer, span time.Duration, reference string)
 
 func findSubjects(ctx context.Context, s *stack.Stack, withReference bool) (subjects []*subject, err error) {
 	type unit struct{ label, node, name string }
-	units := []unit{{"nodeagent", machine, stack.AgentUnit}, {"on a GPU server", gpuMachine, stack.AgentUnit}, {"idle", machine, "idle.service"}}
+	units := []unit{{"nodeagent", machine, stack.AgentUnit}, {"on a GPU server", gpuMachine, stack.AgentUnit}}
+	for _, busy := range busyServers {
+		units = append(units, unit{busy.label, busy.name, stack.AgentUnit})
+	}
+	units = append(units, unit{"idle", machine, "idle.service"})
 	if withReference {
 		units = append(units, unit{"reference", referenceMachine, stack.AgentUnit})
 	}
@@ -160,25 +179,6 @@ func replaceAgent(ctx context.Context, m *machines.Machine, binary string) error
 	return err
 }
 
-// The extra load on the machine.
-const (
-	mounts    = 200
-	processes = 500
-)
-
-// addLoad creates the extra mounts and processes.
-func addLoad(ctx context.Context, m *machines.Machine) error {
-	mount := fmt.Sprintf("for i in $(seq %d); do mkdir -p /run/bench/$i && mount -t tmpfs -o size=64k bench /run/bench/$i || exit 1; done", mounts)
-	if _, err := m.Exec(ctx, "sh", "-c", mount); err != nil {
-		return fmt.Errorf("mount: %w", err)
-	}
-	sleep := fmt.Sprintf("for i in $(seq %d); do sleep infinity & done; wait", processes)
-	if _, err := m.Exec(ctx, "systemd-run", "--unit=sleepers.service", "--property=TasksMax=infinity", "--quiet", "sh", "-c", sleep); err != nil {
-		return fmt.Errorf("start processes: %w", err)
-	}
-	return nil
-}
-
 // measure samples memory periodically, and reads the CPU time at the start and the end.
 func measure(ctx context.Context, subjects []*subject, span time.Duration) error {
 	for _, one := range subjects {
@@ -213,7 +213,7 @@ func print(w io.Writer, s *stack.Stack, subjects []*subject, span time.Duration)
 	row("peak RSS, MiB", "", func(one *subject) string { return mib(maximum(one.resident)) })
 	row("median anonymous memory, MiB", "12", func(one *subject) string { return mib(median(one.anonymous)) })
 	row("peak anonymous memory, MiB", "", func(one *subject) string { return mib(maximum(one.anonymous)) })
-	row("CPU time per minute, s", "0.1", func(one *subject) string {
+	row("CPU time per minute, s", "0.1; 0.3 and 1.0 with changing mounts", func(one *subject) string {
 		return fmt.Sprintf("%.3f", one.cpuTime().Seconds()/span.Minutes())
 	})
 	// These are the only system calls that the kernel counts per process.
