@@ -47,7 +47,7 @@ agent:
   resources:
     requests: {cpu: 10m, memory: 32Mi}
     limits: {memory: 128Mi}
-  # The SELinux type that may read the host's files and call systemd. Hosts without SELinux ignore it.
+  # The SELinux type that may read the host's files and call systemd, except on Bottlerocket. Hosts without SELinux ignore it.
   seLinuxType: spc_t
   # Overrides of image, which may also set pullPolicy. The repository includes the registry. A digest starts with sha256:.
   image: {repository: "", tag: "", digest: ""}
@@ -213,7 +213,7 @@ repairPolicy:
       - name: service-reboot
         when:
           - reasons: [ECCErrors, CorrectedECCStorm, XidResetAdvised, GPUNeedsPeersDrained, AMDGPUUncorrectableError]
-          - {reasons: [GPUCountLow, NVSwitchCountLow, NVLinkReduced, PCIeLinkNarrow, PCIeLinkSlow], for: 10m}
+          - {reasons: [GPUCountLow, GPURejected, NVSwitchCountLow, NVLinkReduced, PCIeLinkNarrow, PCIeLinkSlow], for: 10m}
           - {reasons: [InfiniBandPortLost, InfiniBandPortsMissing, InfiniBandPortSlow, RoCEGIDMissing], for: 10m}
           - {reasons: [NVLinkDetectionFailed, FabricDegraded], for: 15m}
         finishJobs: true

@@ -83,7 +83,7 @@ var expectations = map[string]map[string]expectation{
 	"gpu-nvml, gpu-devices, gpu-recovery, gpu-memory, gpu-nvlink, gpu-fabric, gpu-clocks, gpu-temperature, gpu-mig, gpu-versions, gpu-processes, gpu-device-plugin": {"/host": doesNotStart},
 	"container-runtime, runtime-network, pod-sandboxes, container-images":                                                                                           {"/host": doesNotStart, "runAsUser": all(verdictUnknown("container-runtime"), verdictUnknown("runtime-network"))},
 	"kubelet":                             {"hostNetwork": verdictNot("kubelet", "ok"), "/host": doesNotStart},
-	"systemd-units":                       {"/run/dbus": verdictUnknown("systemd-units"), "runAsUser": verdictUnknown("systemd-units"), "appArmorProfile": unknownIfDBusMediated("systemd-units")},
+	"systemd-units":                       {"/run/dbus": verdictUnknown("systemd-units"), "runAsUser": verdictUnknown("systemd-units"), "appArmorProfile": leftOutIfDBusMediated("systemd-units")},
 	"agent-config":                        {"/etc/fettle": usesDefaultConfig},
 	"agent-heartbeat":                     {"hostNetwork": preflightFails("API server"), "token": runsWithoutCluster},
 	"exec":                                {allPrivileges: all(reason("of-the-image", "OK"), reason("of-the-machine", "ExecNotRunnable"))},
@@ -91,14 +91,14 @@ var expectations = map[string]map[string]expectation{
 	"file, file-pattern, journal-pattern": {"/host": doesNotStart},
 	"publishing: conditions, Host, Lease, events": {"hostNetwork": preflightFails("API server"), "token": runsWithoutCluster},
 	"starting systemd units on the host": {
-		"/run/dbus": preflightFails("transient unit"), "runAsUser": preflightFails("transient unit"), "appArmorProfile": unknownIfDBusMediated("systemd-units"),
+		"/run/dbus": preflightFails("transient unit"), "runAsUser": preflightFails("transient unit"), "appArmorProfile": leftOutIfDBusMediated("systemd-units"),
 	},
 	"state across restarts, key for sealed values":         {"/var/lib/fettle": preflightFails("state folder"), "runAsUser": preflightFails("state folder")},
 	"`nodeagent status`, on the host and in the container": {"/run/fettle": statusUnreachable},
 	"packages and their logs":                              {"/var/lib/skyhook": preflightFails("folders of packages"), "/var/log/skyhook": preflightFails("folders of packages")},
 	"images of packages":                                   {"/var/lib/fettle": preflightFails("files of any owner")},
 	"steps of packages, restarts of services, reboots": {
-		"/run/dbus": preflightFails("transient unit"), "runAsUser": preflightFails("transient unit"), "appArmorProfile": unknownIfDBusMediated("systemd-units"),
+		"/run/dbus": preflightFails("transient unit"), "runAsUser": preflightFails("transient unit"), "appArmorProfile": leftOutIfDBusMediated("systemd-units"),
 	},
 }
 
@@ -394,12 +394,12 @@ func withAllPrivileges(p expectation) expectation {
 	return func(_, with podOutput) error { return p(with, with) }
 }
 
-// unknownIfDBusMediated expects the verdict unknown if the kernel's AppArmor mediates D-Bus. Otherwise the profile must
+// leftOutIfDBusMediated expects a check not to apply if the kernel's AppArmor mediates D-Bus. Otherwise the profile must
 // have no effect.
-func unknownIfDBusMediated(name string) expectation {
+func leftOutIfDBusMediated(name string) expectation {
 	return func(without, with podOutput) error {
 		if _, err := without.w.vm.Exec(context.Background(), "test", "-e", "/sys/kernel/security/apparmor/features/dbus"); err == nil {
-			return verdictUnknown(name)(without, with)
+			return reason(name, "NotApplicable")(without, with)
 		}
 		return sameVerdict(name)(without, with)
 	}
