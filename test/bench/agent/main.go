@@ -216,6 +216,9 @@ func print(w io.Writer, s *stack.Stack, subjects []*subject, span time.Duration)
 	row("CPU time per minute, s", "0.1; 0.3 and 1.0 with changing mounts", func(one *subject) string {
 		return fmt.Sprintf("%.3f", one.cpuTime().Seconds()/span.Minutes())
 	})
+	row("CPU time of children per minute, s", "", func(one *subject) string {
+		return fmt.Sprintf("%.2f", (one.childrenEnd-one.childrenStart)/span.Minutes())
+	})
 	// These are the only system calls that the kernel counts per process.
 	row("reads and writes per second", "", func(one *subject) string {
 		return fmt.Sprintf("%.1f", float64(one.callsEnd-one.callsStart)/span.Seconds())

@@ -23,6 +23,8 @@ type subject struct {
 
 	resident, anonymous []int64 // bytes, one entry per sample
 	cpuStart, cpuEnd    float64 // CPU seconds
+	// CPU seconds of the children that have exited.
+	childrenStart, childrenEnd float64
 	// Read and write system calls since the process started.
 	callsStart, callsEnd uint64
 	threads, files       int // at the last sample
@@ -80,8 +82,18 @@ func (s *subject) start() (err error) {
 	if s.cpuStart, err = s.cpuSeconds(); err != nil {
 		return err
 	}
+	stat, err := s.proc.Stat()
+	if err != nil {
+		return err
+	}
+	s.childrenStart = childrenSeconds(stat)
 	s.callsStart, err = s.calls()
 	return err
+}
+
+func childrenSeconds(stat procfs.ProcStat) float64 {
+	const ticksPerSecond = 100
+	return float64(stat.CUTime+stat.CSTime) / ticksPerSecond
 }
 
 // cpuSeconds sums the scheduler's statistics of the threads. The 10 ms ticks in /proc/PID/stat are too coarse for an idle agent.
@@ -121,6 +133,7 @@ func (s *subject) sample() error {
 		return err
 	}
 	s.threads = stat.NumThreads
+	s.childrenEnd = childrenSeconds(stat)
 	s.resident = append(s.resident, int64(memory.Rss))
 	s.anonymous = append(s.anonymous, int64(status.RssAnon))
 	s.files, err = s.proc.FileDescriptorsLen()
