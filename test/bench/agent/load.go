@@ -26,7 +26,8 @@ func changeMounts(ctx context.Context, m *machines.Machine, total int) error {
 	if err := addMounts(ctx, m, mounts+1, total); err != nil {
 		return err
 	}
-	const volume = "/var/lib/kubelet/pods/short/volumes/kubernetes.io~projected/token"
+	// With /var/lib/kubelet, this would be a host whose kubelet has died.
+	const volume = "/srv/pods/short/volumes/kubernetes.io~projected/token"
 	return startScript(ctx, m, "mounter", "mkdir -p "+volume+"; while mount -t tmpfs tmpfs "+volume+"; do sleep 2; umount "+volume+"; sleep 2; done")
 }
 
