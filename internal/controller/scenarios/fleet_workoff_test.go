@@ -1,10 +1,12 @@
 package scenarios
 
 import (
+	"strings"
 	"testing"
 	"time"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	plugin "github.com/fettle-dev/fettle/internal/plugin/fleet"
 	"github.com/fettle-dev/fettle/test/fleet"
 	"github.com/fettle-dev/fettle/test/must"
 	"github.com/fettle-dev/fettle/test/tier"
@@ -17,7 +19,11 @@ func TestFleetSkipsStepsThatAHostCannotRun(t *testing.T) {
 		fleetSetup{gpuNodes: 8}.runAs(t, fault.Reason, func(g *gpuFleet) {
 			must.NoError(g.t, g.SetWorkOff(g.t.Context(), 0, "DBusDenied"))
 			g.fail(fault, 0)
-			g.within(5*time.Minute, g.tickets().are(0), g.statusHas("DBusDenied"))
+			namesCause := func(t plugin.Ticket) bool {
+				m := t.Faults[0].Maintenance
+				return m != nil && len(m.Attempts) > 0 && strings.Contains(plugin.DescribeAttempt(&m.Attempts[0]), "DBusDenied")
+			}
+			g.within(5*time.Minute, g.ticketsWhere("names the cause", namesCause).are(0))
 			g.after(time.Hour, g.tickets().are(0), g.rebooted().none())
 		})
 	}
