@@ -48,7 +48,9 @@ type flannelProbe struct {
 	// ran is true if flanneld has had a process of its own in this boot. k3s embeds it.
 	ran bool
 	// written is the time of the file at the last search. Each start of flanneld writes the file.
-	written   time.Time
+	written time.Time
+	// starts counts the versions of the file that this agent has seen.
+	starts    int
 	processes hostlayout.ProcessSearch
 }
 
@@ -71,11 +73,19 @@ func (p *flannelProbe) isGone() bool {
 			return false
 		}
 		p.written = info.ModTime()
+		p.starts++
 	}
 	running, known := p.processes.Find(p.env.Host, hostlayout.Command{NamePrefix: flannelDaemon, HostNetwork: true})
-	if running && !p.ran {
+	if !p.ran && (running || p.exitsAtOnce()) {
 		p.ran = true
 		p.env.Baselines.Save(flannelBaseline, true)
 	}
 	return p.ran && known && !running
+}
+
+// exitsAtOnce reports whether flanneld keeps starting, and exits before a search can find it. k3s also writes the file at each start.
+func (p *flannelProbe) exitsAtOnce() bool {
+	const crashLoop = 3
+	_, err := p.env.Host.Stat("/run/k3s")
+	return p.starts >= crashLoop && isNotExist(err)
 }

@@ -1,10 +1,12 @@
 package cni
 
 import (
+	"os"
 	"testing"
 	"time"
 
 	"github.com/fettle-dev/fettle/internal/health"
+	"github.com/fettle-dev/fettle/test/must"
 )
 
 func TestFlannelNeedsItsSubnetFile(t *testing.T) {
@@ -66,4 +68,19 @@ func TestEmbeddedFlannelNeedsNoProcess(t *testing.T) {
 		n.remove("/proc/900")
 		n.expectFor(10*time.Minute, health.ReasonOK)
 	})
+}
+
+func TestFlanneldThatExitsAtOnceIsDown(t *testing.T) {
+	for dir, want := range map[string]string{"/run/containerd": DaemonDown, "/run/k3s": health.ReasonOK} {
+		simulate(t, `{"type": "flannel"}`, func(n *node) {
+			n.write(dir+"/x", "")
+			n.write("/proc/1/comm", "systemd")
+			for range 3 {
+				n.write("/run/flannel/subnet.env", "FLANNEL_SUBNET=10.244.1.1/24\n")
+				must.NoError(t, os.Chtimes(n.env.Host.Path("/run/flannel/subnet.env"), time.Now(), time.Now()))
+				n.expectFor(defaultRestartGrace, health.ReasonOK)
+			}
+			n.expect(want)
+		})
+	}
 }
