@@ -87,6 +87,13 @@ func Under(host *hostfs.Root, m *mountinfo.Info, known []Disk) []Member {
 	return w.members
 }
 
+// UnderDevice is Under for a block device, such as md0.
+func UnderDevice(host *hostfs.Root, name string) []Member {
+	w := walker{host: host}
+	w.visit("/sys/class/block/"+name, name, false, 0)
+	return w.members
+}
+
 // Present returns all disks of a host.
 func Present(host *hostfs.Root) []Member {
 	w := walker{host: host}

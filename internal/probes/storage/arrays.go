@@ -127,8 +127,8 @@ func (p *arraysProbe) Run(context.Context) health.Result {
 	return found.result(arraysReasons, "all software RAID arrays are complete")
 }
 
-// findOwners updates ofPods. A failed array outlasts its pod. One with the volumes of several pods is the node's, because new pods
-// would get theirs from it.
+// findOwners updates ofPods. A failed array outlasts its pod, as can its driver's mount. One with the volumes of several pods is the
+// node's, because new pods would get theirs from it.
 func (p *arraysProbe) findOwners(arrays []string) {
 	var ofPods []string
 	if len(arrays) > 0 {
@@ -136,13 +136,20 @@ func (p *arraysProbe) findOwners(arrays []string) {
 		storage := p.storage(mounts)
 		ofPods = slices.DeleteFunc(slices.Clone(arrays), func(name string) bool {
 			owner := storage.OwnerOfDisk(name)
-			return owner != blockdev.OnePod && (owner != blockdev.NotMounted || !slices.Contains(p.ofPods, name))
+			staysWithPod := slices.Contains(p.ofPods, name) && (owner == blockdev.NotMounted || p.hasFailed(name))
+			return owner != blockdev.OnePod && !staysWithPod
 		})
 	}
 	if !slices.Equal(ofPods, p.ofPods) {
 		p.ofPods = ofPods
 		p.baselines.Save(podArraysBaseline, ofPods)
 	}
+}
+
+func (p *arraysProbe) hasFailed(name string) bool {
+	a, err := p.read(name)
+	reason, _ := a.evaluate()
+	return err == nil && reason == ArrayFailed
 }
 
 // isContainer reports whether the device is a container for arrays with firmware metadata (Intel IMSM, DDF). A

@@ -303,13 +303,19 @@ func TestFailedArrayOfOnePodIsInformation(t *testing.T) {
 	const (
 		root   = "1 0 8:1 / / rw - ext4 /dev/sda1 rw\n"
 		volume = "2 1 9:0 / /var/lib/kubelet/pods/1/volumes/csi/a/mount rw - ext4 /dev/md0 rw"
+		other  = "3 1 9:0 / /mnt/a rw - ext4 /dev/md0 rw"
 	)
 	s := newSysfs(t)
-	s.set("sys/block/md0/md", "array_state", "broken", "level", "raid0")
 	p := Arrays.Build(probes.Env{Host: s.host}, Arrays.NewOptions())
-	for _, step := range []struct{ mounts, want string }{
-		{"", ArrayFailed}, {volume, kernellog.VolumeFailed}, {"", kernellog.VolumeFailed}, {"2 1 9:0 / /raid rw - ext4 /dev/md0 rw", ArrayFailed},
+	for _, step := range []struct{ state, mounts, want string }{
+		{"broken", "", ArrayFailed},
+		{"broken", volume + "\n" + other, kernellog.VolumeFailed},
+		{"broken", other, kernellog.VolumeFailed},
+		{"broken", "", kernellog.VolumeFailed},
+		{"clean", other, health.ReasonOK},
+		{"broken", other, ArrayFailed},
 	} {
+		s.set("sys/block/md0/md", "array_state", step.state, "level", "raid0")
 		s.set("proc/1", "mountinfo", strings.TrimSpace(root+step.mounts))
 		if got := p.Run(t.Context()); got.Reason != step.want {
 			t.Errorf("with the mount %q: got %+v, want %s", step.mounts, got, step.want)

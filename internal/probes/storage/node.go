@@ -12,6 +12,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/health"
 	"github.com/fettle-dev/fettle/internal/host/blockdev"
 	"github.com/fettle-dev/fettle/internal/host/fstab"
+	"github.com/fettle-dev/fettle/internal/host/hostlayout"
 	"github.com/fettle-dev/fettle/internal/probes"
 	"github.com/fettle-dev/fettle/internal/probes/inventory"
 	"github.com/fettle-dev/fettle/internal/probes/kernellog"
@@ -43,7 +44,7 @@ var nodeReasons = reasons.Table{
 	{Name: SystemDiskFailed, Severity: reasons.Fatal, Class: reasons.NeedsService, Description: "a disk under the root, the pods' logs or the runtime's state has vanished, or fails reads or writes, but holds neither the kubelet's directory nor the images", Diagnosis: diskDiagnosis, Action: diskAction},
 	{Name: SystemFilesystemFailed, Severity: reasons.Fatal, Class: reasons.NotHardware, Closes: true, Description: "the filesystem of the root, the pods' logs or the runtime's state rejects writes or is shut down, or a write to any of the node's filesystems hangs for five minutes", Diagnosis: fsDiagnosis, Remedy: reasons.Reboot(fsRemedy), Action: fsAction},
 	{Name: SystemFilesystemFull, Severity: reasons.Fatal, Class: reasons.NotHardware, Closes: true, Description: "the filesystem of the root, the pods' logs or the runtime's state has no space or inodes left, and the kubelet does not manage it; or any of the node's filesystems shows free space that its thin pool or disk lacks", Action: "find what fills the filesystem (du -x) and remove it, or extend the thin pool"},
-	{Name: DataFilesystemMissing, Severity: reasons.Fatal, Class: reasons.NotHardware, Closes: true, Description: "the filesystem that held the kubelet's directory or the images before a reboot is still in fstab, but has not been mounted since", Action: "find the cause in the journal of its mount unit, and mount it; or delete its line in fstab"},
+	{Name: DataFilesystemMissing, Severity: reasons.Fatal, Class: reasons.NotHardware, Closes: true, Description: "the filesystem of the kubelet's directory or the images is in fstab or has a mount unit, but has not been mounted since the boot", Action: "find the cause in the journal of its mount unit, and mount it; or delete its line in fstab"},
 	unreadable,
 }
 
@@ -72,8 +73,9 @@ type nodeProbe struct {
 	log    kernellog.DiskErrors
 	tester *tester
 	// known is the result of the last run, or of the last agent.
-	known []inventory.Filesystem
-	watch mountWatch
+	known  []inventory.Filesystem
+	hasRun bool
+	watch  mountWatch
 }
 
 func newNodeProbe(env probes.Env) *nodeProbe {
@@ -97,7 +99,12 @@ func (p *nodeProbe) Run(ctx context.Context) health.Result {
 		return probes.ResultFor(nodeReasons, Unreadable, "%v", err)
 	}
 	p.forgetReleased()
-	own, paths := findOwnMounts(p.env.Host, t, p.known)
+	dirs := hostlayout.ReadDirs(p.env.Host)
+	if len(p.known) == 0 && !p.hasRun {
+		p.known = failedMounts(p.env.Host, t, dirs)
+	}
+	p.hasRun = true
+	own, paths := findOwnMounts(p.env.Host, t, dirs, p.known)
 	p.watch.follow(paths...)
 	mounted := p.tester.test(ctx, own, p.known)
 	p.markStarved(ctx, mounted)
@@ -151,7 +158,7 @@ func (p *nodeProbe) readFacts(ctx context.Context, mounted []ownMount) diskFacts
 	unmounted := slices.DeleteFunc(slices.Clone(p.known), func(f inventory.Filesystem) bool { return !isUnmounted(f) })
 	if len(unmounted) > 0 {
 		facts.present = blockdev.Present(host)
-		facts.fstab = fstab.Read(host)
+		facts.fstab = append(fstab.Read(host), mountUnits(host, unmounted)...)
 	}
 	facts.ioErrors = p.log.ByDevice(ctx, func(device string) bool {
 		wasInUse := func(f inventory.Filesystem) bool {

@@ -18,7 +18,7 @@ type diskFacts struct {
 	bootID string
 	// ioErrors has a line of the kernel log for each block device that has failed reads or writes since it last worked.
 	ioErrors map[string]health.LogLine
-	// present and fstab are read only if a known filesystem is not mounted.
+	// present and fstab are read only if a known filesystem is not mounted. fstab includes mount units.
 	present []blockdev.Member
 	fstab   []fstab.Entry
 }

@@ -39,9 +39,8 @@ func findMount(mounts []ownMount, mountpoint string) *ownMount {
 // findOwnMounts returns the node's own local mounts. While a directory cannot be located, it adds those of known that are still
 // there: a runtime that has stopped no longer shows its directories, and a filesystem that is shut down fails every lookup.
 // paths are the resolved directories.
-func findOwnMounts(host *hostfs.Root, t table, known []inventory.Filesystem) (own []ownMount, paths []string) {
+func findOwnMounts(host *hostfs.Root, t table, dirs hostlayout.Dirs, known []inventory.Filesystem) (own []ownMount, paths []string) {
 	f := mountFinder{host: host, table: t, known: known, dataDevices: map[string]bool{}}
-	dirs := hostlayout.ReadDirs(host)
 	for _, dir := range append([]string{dirs.Kubelet}, dirs.Images...) {
 		f.add(f.holding(dir), true)
 	}

@@ -355,6 +355,26 @@ func TestNodeStorage(t *testing.T) {
 			h.expect(healthy)
 			h.expect(healthy)
 		},
+		"it does not mount in the first boot": func(h *diskHost) {
+			h.env.StateDir = h.t.TempDir()
+			h.set("/etc", "fstab", "/dev/nvme1n1 "+kubeletDir+" ext4 nofail\n/dev/nvme2n1 /scratch ext4 nofail")
+			h.expect(DataFilesystemMissing + " " + kubeletDir + " remembered")
+			h.env.Replacements.Add(probes.ReleasedPart(kubeletDir))
+			h.expect(healthy)
+			h.expect(healthy)
+		},
+		"a new host is a model without that disk": func(h *diskHost) {
+			h.env.StateDir = h.t.TempDir()
+			h.set("/etc", "fstab", "/dev/nvme9n1 "+kubeletDir+" ext4 nofail")
+			h.expect(healthy)
+		},
+		"its mount unit fails at boot": func(h *diskHost) {
+			h.mount("nvme1n1", imageDir)
+			h.remove("/etc/fstab")
+			h.set("/etc/systemd/system", "var-lib-containerd.mount", "[Mount]")
+			h.reboot()
+			h.expect(DataFilesystemMissing + " " + imageDir + " remembered")
+		},
 		"a filesystem that did not mount leaves fstab": func(h *diskHost) {
 			h.mount("nvme1n1", imageDir)
 			h.reboot()
