@@ -5,13 +5,16 @@ import (
 	"errors"
 	"io/fs"
 	"maps"
-	"regexp"
 	"slices"
 	"strings"
+	"sync"
 	"time"
+
+	"github.com/moby/sys/mountinfo"
 
 	"github.com/fettle-dev/fettle/internal/backoff"
 	"github.com/fettle-dev/fettle/internal/health"
+	"github.com/fettle-dev/fettle/internal/host/blockdev"
 	"github.com/fettle-dev/fettle/internal/probes"
 	"github.com/fettle-dev/fettle/internal/reasons"
 )
@@ -25,7 +28,7 @@ const (
 
 // sandboxReasons is part of the public API.
 var sandboxReasons = reasons.Table{
-	{Name: PodsCannotStart, Severity: reasons.Fatal, Class: reasons.NotHardware, Closes: true, Description: "pods of at least three workloads in two namespaces have had no sandbox for five minutes, and no sandbox with a pod network has started since", Action: "read the event FailedCreatePodSandBox of a pod in the message (kubectl describe pod); the fault ends when a pod starts or the waiting ones are gone; a pod that has never run counts for 30 minutes"},
+	{Name: PodsCannotStart, Severity: reasons.Fatal, Class: reasons.NotHardware, Closes: true, Description: "pods of at least three workloads in two namespaces have had no sandbox for five minutes, and no sandbox with a pod network has started since", Action: "read the event FailedCreatePodSandBox of a pod in the message (kubectl describe pod); the fault ends when a pod starts or the waiting ones are gone; pods that have never run count until 30 minutes after the last has arrived"},
 	{Name: PodsWaitSinceBoot, Severity: reasons.Unknown, Description: "pods that ran before the boot have no sandbox, and none with a pod network has started since; this is normal for a moment after a reboot", Action: "if it lasts, read the events of the pod in the message (kubectl describe pod)"},
 	{Name: SandboxesUnreadable, Severity: reasons.Degraded, Class: reasons.ForInformation, Description: "pods may be waiting, but their log directories or the runtime's sandboxes could not be listed", Action: "see the message, and the result of the container-runtime check"},
 }
@@ -35,8 +38,8 @@ const (
 	minWaitingWorkloads  = 3
 	minWaitingNamespaces = 2
 	maxSandboxWait       = 5 * time.Minute
-	// maxNewPodWait is how long a pod that has never run is evidence. The taint keeps out the pod that could show that the node works,
-	// so the mistakes of tenants would otherwise keep it closed.
+	// maxNewPodWait is how long pods that have never run are evidence after the last of them has arrived. The taint keeps out the pod
+	// that could show that the node works, so the mistakes of tenants would otherwise keep it closed.
 	maxNewPodWait = 30 * time.Minute
 	// bootPollInterval is the time between runs while pods start after a boot, because the health gate waits for that.
 	bootPollInterval = 2 * time.Second
@@ -89,6 +92,8 @@ type sandboxProbe struct {
 // podState is what the host shows about a pod.
 type podState struct {
 	namespace, name, uid string
+	// workload is the result of workloadOf.
+	workload string
 	// since is when its log directory last changed. For a waiting pod, it is not before the boot.
 	since time.Time
 	// hasRun is true if one of its containers was created.
@@ -135,9 +140,10 @@ func (p *sandboxProbe) Run(ctx context.Context) health.Result {
 		p.env.Baselines.Save(gpuSetupBaseline, now)
 	}
 	p.env.Baselines.Save(sandboxBaseline, p.excusedUntil)
+	mounts := sync.OnceValues(func() ([]*mountinfo.Info, error) { return blockdev.Mounts(p.env.Host) })
 	waiting = slices.DeleteFunc(waiting, func(pod podState) bool {
 		hasSandbox := slices.ContainsFunc(sandboxes, func(s sandbox) bool { return s.podUID == pod.uid && s.isReady })
-		return hasSandbox || !pod.since.After(p.excusedUntil) || p.logs.hasEnded(pod)
+		return hasSandbox || !pod.since.After(p.excusedUntil) || p.logs.hasEnded(pod) || pod.hasRun && p.logs.awaitsVolume(pod, mounts)
 	})
 	result := evaluateWaits(waiting, p.gpuSetupUntil, now)
 	if result.Reason == PodsWaitSinceBoot && uptime < maxSandboxWait {
@@ -168,11 +174,10 @@ func (p *sandboxProbe) mayWait(pods []podState, boot time.Time) (waiting []podSt
 
 // evaluateWaits returns the result for the pods that have no sandbox.
 func evaluateWaits(waiting []podState, gpuSetupUntil, now time.Time) health.Result {
-	stuck := slices.DeleteFunc(slices.Clone(waiting), func(pod podState) bool {
-		waited := now.Sub(latest(pod.since, gpuSetupUntil))
-		return waited < maxSandboxWait || !pod.hasRun && waited >= maxNewPodWait
-	})
-	if areMany(stuck) {
+	waited := func(pod podState) time.Duration { return now.Sub(latest(pod.since, gpuSetupUntil)) }
+	stuck := slices.DeleteFunc(slices.Clone(waiting), func(pod podState) bool { return waited(pod) < maxSandboxWait })
+	isCurrent := func(pod podState) bool { return pod.hasRun || waited(pod) < maxNewPodWait }
+	if areMany(stuck) && slices.ContainsFunc(stuck, isCurrent) {
 		return probes.ResultFor(sandboxReasons, PodsCannotStart, "pods have had no sandbox for over five minutes, such as %s", examples(stuck))
 	}
 	if i := slices.IndexFunc(waiting, hasRun); i >= 0 {
@@ -199,30 +204,6 @@ func lastStart(pods []podState, sandboxes []sandbox) (last time.Time) {
 		}
 	}
 	return last
-}
-
-func areMany(pods []podState) bool {
-	workloads := map[[2]string]bool{}
-	for _, pod := range pods {
-		workloads[[2]string{pod.namespace, workloadOf(pod.name)}] = true
-	}
-	return len(workloads) >= minWaitingWorkloads && len(firstOfEachNamespace(pods)) >= minWaitingNamespaces
-}
-
-// maxGeneratedName is the length of a name whose prefix was cut to make room for generatedSuffix characters.
-const maxGeneratedName, generatedSuffix = 63, 5
-
-// replicaSuffix matches a name from its first part that distinguishes the pods of a workload: a number, a hash, a generated suffix,
-// which has no vowels, or a role in a distributed job.
-var replicaSuffix = regexp.MustCompile(`-(?:[^-]*\d[^-]*|[^-aeiou]+|master|workers?|launcher|head|driver|chief|leader|exec)(?:-.*)?$`)
-
-// workloadOf returns what the names of a workload's pods have in common. The host does not show their owners. In doubt, two pods
-// count as one workload.
-func workloadOf(pod string) string {
-	if len(pod) == maxGeneratedName {
-		pod = pod[:len(pod)-generatedSuffix]
-	}
-	return replicaSuffix.ReplaceAllString(pod, "")
 }
 
 func firstOfEachNamespace(pods []podState) map[string]string {

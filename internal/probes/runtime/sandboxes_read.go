@@ -12,6 +12,8 @@ import (
 
 	runtimev1 "k8s.io/cri-api/pkg/apis/runtime/v1"
 
+	"github.com/moby/sys/mountinfo"
+
 	"github.com/fettle-dev/fettle/internal/host/hostfs"
 	"github.com/fettle-dev/fettle/internal/host/hostlayout"
 	"github.com/fettle-dev/fettle/internal/host/nvidia"
@@ -97,7 +99,7 @@ func (l *podLogs) readPod(name string) (podState, bool) {
 	if len(fields) != 3 || listErr != nil || err != nil {
 		return podState{}, false
 	}
-	return podState{namespace: fields[0], name: fields[1], uid: fields[2], since: info.ModTime(), hasRun: slices.ContainsFunc(entries, fs.DirEntry.IsDir)}, true
+	return podState{namespace: fields[0], name: fields[1], uid: fields[2], workload: workloadOf(fields[1]), since: info.ModTime(), hasRun: slices.ContainsFunc(entries, fs.DirEntry.IsDir)}, true
 }
 
 // hasEnded reports whether the kubelet has ended a pod, such as one that has passed its deadline. Its log directory stays
@@ -122,6 +124,21 @@ func (l *podLogs) hasVolumes(pod podState) bool {
 		volumes, err := l.host.ReadDir(path.Join(dir, plugin.Name()))
 		return err != nil || len(volumes) > 0
 	})
+}
+
+// awaitsVolume reports whether a volume on a server or of a CSI driver is not mounted. The kubelet then starts no sandbox.
+func (l *podLogs) awaitsVolume(pod podState, mounts func() ([]*mountinfo.Info, error)) bool {
+	for _, plugin := range []string{"csi", "nfs", "iscsi", "fc"} {
+		dir := path.Join("/pods", pod.uid, "volumes", "kubernetes.io~"+plugin)
+		volumes, _ := l.host.ReadDir(path.Join(path.Dir(l.podsDir), dir)) // most pods have none
+		for _, volume := range volumes {
+			all, err := mounts()
+			if err == nil && !slices.ContainsFunc(all, func(m *mountinfo.Info) bool { return strings.Contains(m.Mountpoint+"/", dir+"/"+volume.Name()+"/") }) {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 // readUptime returns the time since the boot, or a very long one if that is unknown.

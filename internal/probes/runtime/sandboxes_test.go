@@ -147,6 +147,7 @@ func TestSandboxes(t *testing.T) {
 			must.NoError(h.t, os.Remove(h.path("/var/lib/kubelet/pods/1/volumes/kubernetes.io~projected/token")))
 		}, open},
 		"they have waited for half an hour": {func(h *podHost) { h.wait(31, "a_1", "a_2", "b_3") }, open},
+		"they have arrived over an hour":    {func(h *podHost) { h.wait(70, "a_1"); h.wait(40, "a_2") }, closed},
 		"two are of one CronJob": {func(h *podHost) {
 			must.NoError(h.t, os.Remove(h.path(logDir("a_1"))))
 			must.NoError(h.t, os.Remove(h.path(logDir("a_2"))))
@@ -182,6 +183,14 @@ func TestSandboxesAfterAReboot(t *testing.T) {
 			must.NoError(h.t, os.RemoveAll(h.path("/var/lib/kubelet/pods/"+uid+"/volumes")))
 		}
 	}
+	addShares := func(h *podHost, line string) {
+		table := "1 0 0:1 / / rw - ext4 /dev/sda1 rw\n"
+		for _, uid := range []string{"1", "2", "3"} {
+			h.write("/var/lib/kubelet/pods/"+uid+"/volumes/kubernetes.io~nfs/data/x", "")
+			table += strings.ReplaceAll(line, "%s", uid)
+		}
+		h.write("/proc/1/mountinfo", table)
+	}
 	// In each case, three pods of two namespaces ran before a boot two hours ago.
 	for name, tc := range map[string]struct {
 		change func(*podHost)
@@ -195,6 +204,16 @@ func TestSandboxesAfterAReboot(t *testing.T) {
 		"one has a sandbox with a network":    {func(h *podHost) { h.addSandbox(100, ready, "1") }, open},
 		"a pod without a network has started": {func(h *podHost) { h.addSandbox(100, ready, "hostNetwork") }, closed},
 		"the GPU's driver is installed":       {func(h *podHost) { h.addGPU("") }, waits},
+		"one waits beside old new pods": {func(h *podHost) {
+			end(h, "1", "2")
+			h.wait(45, "a_4", "a_5")
+			h.path("/var/lib/kubelet/pods/4/x")
+			h.path("/var/lib/kubelet/pods/5/x")
+		}, closed},
+		"their file server is down": {func(h *podHost) { addShares(h, "") }, open},
+		"their shares are mounted": {func(h *podHost) {
+			addShares(h, "2 1 0:2 / /var/lib/kubelet/pods/%s/volumes/kubernetes.io~nfs/data rw - nfs s:/ rw\n")
+		}, closed},
 	} {
 		t.Run(name, func(t *testing.T) {
 			h := newPodHost(t)
@@ -214,6 +233,7 @@ func TestPodsOfOneWorkloadAreOneMistake(t *testing.T) {
 	for _, pods := range [][2]string{
 		{"web-5d9c7b8f6-x2k9d", "web-7fb6cd5cc-bbbbb"}, {"etl-xxkzp", "etl-2b4c9"}, {"train-0", "train-1"}, {"bert-master-0", "bert-worker-0"},
 		{"mpi-launcher-xk2pq", "mpi-worker-3"}, {long + "xk2pq", long + "bcdfg"},
+		{"llm-head-x7k2p", "llm-gpu-group-worker-m4c9d"}, {"train-dataset-initializer-0-0-x7k2p", "train-node-0-0-m4c9d"}, {"etl-extract-1", "etl-validate-2"},
 	} {
 		h := newPodHost(t)
 		h.wait(10, "a_"+pods[0], "a_"+pods[1], "b_other")
@@ -221,4 +241,11 @@ func TestPodsOfOneWorkloadAreOneMistake(t *testing.T) {
 		h.wait(10, "a_another-job-xk2pq")
 		h.expect(closed)
 	}
+}
+
+func TestJobsWithOnePrefixDifferByTheirArrival(t *testing.T) {
+	h := newPodHost(t)
+	h.wait(10, "a_train-llama-0", "b_train-bert-0")
+	h.wait(20, "a_train-whisper-0")
+	h.expect(closed)
 }
