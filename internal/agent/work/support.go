@@ -17,6 +17,8 @@ const accessTimeout = time.Second
 
 // Unsupported returns NoSystemd, NoDBus or DBusDenied and a message if the host cannot run packages, and empty strings if it can.
 // bus is nil on a host without systemd. A bus that is installed but down counts as supported.
+//
+//nolint:contextcheck // it takes at most accessTimeout, and a cancelled call would count as support
 func Unsupported(host *hostfs.Root, bus *systemd.Bus) (reason, message string) {
 	if bus == nil {
 		return NoSystemd, "host work is unsupported: this host does not run systemd. Health checks still run. " +
