@@ -7,6 +7,7 @@ import (
 	"math"
 	"path"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -146,9 +147,24 @@ func readUptime(host *hostfs.Root) time.Duration {
 	content, _ := host.ReadFile("/proc/uptime")
 	seconds, _, _ := strings.Cut(string(content), " ")
 	if uptime, err := time.ParseDuration(seconds + "s"); err == nil {
+		if late := initStart(host); late < uptime {
+			return uptime - late
+		}
 		return uptime
 	}
 	return math.MaxInt64
+}
+
+// initStart returns how long after its kernel a host has started. A host that is a container reboots without it.
+func initStart(host *hostfs.Root) time.Duration {
+	const startTime, tick = 19, 10 * time.Millisecond // counted from the field after the name; see proc_pid_stat(5)
+	content, _ := host.ReadFile("/proc/1/stat")
+	_, rest, _ := strings.Cut(string(content), ") ")
+	if fields := strings.Fields(rest); len(fields) > startTime {
+		ticks, _ := strconv.Atoi(fields[startTime]) // zero is right for most hosts
+		return time.Duration(ticks) * tick
+	}
+	return 0
 }
 
 // gpuSetupTime is how long after a boot a loaded driver may still lack its container runtime.

@@ -196,9 +196,12 @@ func TestSandboxesAfterAReboot(t *testing.T) {
 		change func(*podHost)
 		want   string
 	}{
-		"no sandbox starts":                   {func(*podHost) {}, closed},
-		"they have only dead sandboxes":       {func(h *podHost) { h.addSandbox(500, stopped, "1", "2", "3") }, closed},
-		"the boot was a minute ago":           {func(h *podHost) { h.bootedBefore(1) }, waits},
+		"no sandbox starts":             {func(*podHost) {}, closed},
+		"they have only dead sandboxes": {func(h *podHost) { h.addSandbox(500, stopped, "1", "2", "3") }, closed},
+		"the boot was a minute ago":     {func(h *podHost) { h.bootedBefore(1) }, waits},
+		"its container started a minute ago": {func(h *podHost) {
+			h.write("/proc/1/stat", "1 (systemd) S 0 1 1 0 -1 4194560 9 9 0 0 9 9 9 9 20 0 1 0 714000 1 1")
+		}, waits},
 		"one waits, and the others ended":     {func(h *podHost) { end(h, "1", "2") }, waits},
 		"all have ended":                      {func(h *podHost) { end(h, "1", "2", "3") }, open},
 		"one has a sandbox with a network":    {func(h *podHost) { h.addSandbox(100, ready, "1") }, open},
