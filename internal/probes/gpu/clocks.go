@@ -9,6 +9,7 @@ import (
 
 	"github.com/fettle-dev/fettle/internal/health"
 	"github.com/fettle-dev/fettle/internal/host/hostfs"
+	"github.com/fettle-dev/fettle/internal/host/hostlayout"
 	"github.com/fettle-dev/fettle/internal/host/nvidia/protocol"
 	"github.com/fettle-dev/fettle/internal/probes"
 	"github.com/fettle-dev/fettle/internal/probes/baselines"
@@ -101,7 +102,7 @@ func (p *clocksProbe) checkLicences(devices []protocol.Device) health.Result {
 			unlicensed = append(unlicensed, d.PCI)
 		}
 	}
-	if len(unlicensed) == 0 || bootedWithin(p.host, licenceTime) {
+	if len(unlicensed) == 0 || hostlayout.KernelUptime(p.host) < licenceTime {
 		return health.Result{}
 	}
 	return probes.ResultFor(clocksReasons, GPUUnlicensed, "no vGPU licence: GPU %s", joinSorted(unlicensed))

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/fettle-dev/fettle/internal/host/hostlayout"
 	"github.com/fettle-dev/fettle/internal/host/nvidia"
 	"github.com/fettle-dev/fettle/internal/host/rdma"
 )
@@ -81,7 +82,7 @@ func (i *infinibandProbe) isStarting(present ports, now time.Time) bool {
 	}
 	i.kinds = kinds
 	grace := max(portStartTime, i.DropAfter)
-	return bootedWithin(i.host, grace) || now.Sub(i.driverLoaded) < grace
+	return hostlayout.KernelUptime(i.host) < grace || now.Sub(i.driverLoaded) < grace
 }
 
 // vanishedPorts returns the ports whose device has disappeared. They are Off if the host's configuration explains that.

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/fettle-dev/fettle/internal/health"
+	"github.com/fettle-dev/fettle/internal/host/hostlayout"
 	"github.com/fettle-dev/fettle/internal/host/nvidia/protocol"
 	"github.com/fettle-dev/fettle/internal/probes"
 )
@@ -39,7 +40,7 @@ func (p *nvlinkProbe) mayBeTraining(devices []protocol.Device, now time.Time) bo
 		return true
 	}
 	hasLostLink := slices.ContainsFunc(devices, func(d protocol.Device) bool { return showsLinks(d) && activeLinks(d) < p.MaxActive[d.PCI] })
-	return !hasLostLink && bootedWithin(p.host, trainingAfterBoot)
+	return !hasLostLink && hostlayout.KernelUptime(p.host) < trainingAfterBoot
 }
 
 // forgetCounters makes a GPU's next counts its baseline, so that errors during training do not count.

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"io/fs"
-	"math"
 	"path"
 	"slices"
 	"strconv"
@@ -142,17 +141,13 @@ func (l *podLogs) awaitsVolume(pod podState, mounts func() ([]*mountinfo.Info, e
 	return false
 }
 
-// readUptime returns the time since the boot, or a very long one if that is unknown.
+// readUptime returns the time since the host's init has started.
 func readUptime(host *hostfs.Root) time.Duration {
-	content, _ := host.ReadFile("/proc/uptime")
-	seconds, _, _ := strings.Cut(string(content), " ")
-	if uptime, err := time.ParseDuration(seconds + "s"); err == nil {
-		if late := initStart(host); late < uptime {
-			return uptime - late
-		}
-		return uptime
+	uptime := hostlayout.KernelUptime(host)
+	if late := initStart(host); late < uptime {
+		return uptime - late
 	}
-	return math.MaxInt64
+	return uptime
 }
 
 // initStart returns how long after its kernel a host has started. A host that is a container reboots without it.
