@@ -27,4 +27,12 @@ func TestFleetSkipsStepsThatAHostCannotRun(t *testing.T) {
 			g.after(time.Hour, g.tickets().are(0), g.rebooted().none())
 		})
 	}
+	fleetSetup{gpuNodes: 8}.runAs(t, "a sound job stays", func(g *gpuFleet) {
+		must.NoError(g.t, g.SetWorkOff(g.t.Context(), 0, "DBusDenied"))
+		g.startJobs(0)
+		g.fail(pendingRemap, 0)
+		g.after(time.Hour, g.closed().are(0), g.evicted().none())
+		g.endJobs(0)
+		g.within(5*time.Minute, g.tickets().are(0), g.rebooted().none())
+	})
 }
