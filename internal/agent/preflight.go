@@ -96,7 +96,7 @@ func checkSealingKey(dir string) Finding {
 }
 
 func checkSystemd(ctx context.Context, o Options, host *hostfs.Root) []Finding {
-	if err := HostWorkSupport(host, o.Getenv); err != nil {
+	if err := HostWorkSupport(ctx, host, o.Getenv); err != nil {
 		return []Finding{{Need: "systemd over D-Bus", Detail: err.Error()}}
 	}
 	bus := systemd.NewBus(busSocket(host, o.Getenv))

@@ -2,6 +2,7 @@ package agent
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"strings"
 
@@ -64,15 +65,18 @@ func (p *components) startTask(ctx context.Context, nodeWright string, task stag
 	}
 }
 
-// HostWorkSupport returns an error that starts with the reason, such as NoSystemd, if the host cannot run packages.
-func HostWorkSupport(host *hostfs.Root, getenv func(string) string) error {
+// HostWorkSupport returns an error that starts with the reason, such as NoSystemd, if the host cannot run packages. A bus that
+// is installed but down counts as supported.
+func HostWorkSupport(ctx context.Context, host *hostfs.Root, getenv func(string) string) error {
 	var bus *systemd.Bus
 	if hasSystemd(host) {
 		bus = systemd.NewBus(busSocket(host, getenv))
 		defer bus.Close()
 	}
-	if reason, message := work.Unsupported(host, bus); reason != "" {
-		return fmt.Errorf("%s: %s", reason, message)
+	ctx, cancel := context.WithTimeout(ctx, preflightTimeout)
+	defer cancel()
+	if unsupported, ok := errors.AsType[*work.UnsupportedError](work.CheckSupport(ctx, host, bus)); ok {
+		return unsupported
 	}
 	return nil
 }

@@ -61,7 +61,7 @@ func findPlan(cmd *cobra.Command, r *request) (*localPlan, error) {
 	}
 	if !p.agentRunning {
 		// Without --wait the plan may be meant for later, as when a machine image is built.
-		if err := checkHostWork(c); err != nil && r.wait {
+		if err := checkHostWork(cmd.Context(), c); err != nil && r.wait {
 			return nil, err
 		} else if err != nil {
 			warn(cmd.ErrOrStderr(), err.Error())
@@ -75,14 +75,14 @@ func findPlan(cmd *cobra.Command, r *request) (*localPlan, error) {
 }
 
 // checkHostWork returns what would keep an agent with this configuration from running packages.
-func checkHostWork(c config.Config) error {
+func checkHostWork(ctx context.Context, c config.Config) error {
 	host, err := hostfs.Open(c.HostRoot)
 	if err != nil {
 		return err
 	}
 	defer func() { _ = host.Close() }() // only read from
 	_, missing := work.FindStep(c.Work)
-	return errors.Join(agent.HostWorkSupport(host, os.Getenv), missing)
+	return errors.Join(agent.HostWorkSupport(ctx, host, os.Getenv), missing)
 }
 
 // blockedMessage explains a Blocked state. An agent that is blocked from its start lists no NodeWrights.

@@ -1,6 +1,8 @@
 package work
 
 import (
+	"context"
+	"errors"
 	"time"
 
 	"github.com/fettle-dev/fettle/internal/agent/api"
@@ -49,16 +51,27 @@ func (c stopCause) retryAfter() time.Duration {
 	return time.Hour // any change wakes the worker
 }
 
-// offCause returns the cause and true if host work is disabled or unsupported.
-func (w *Worker) offCause() (stopCause, bool) {
+// supportTimeout keeps a hung bus from delaying the agent's start and its local API. The next pass asks again.
+const supportTimeout = time.Second
+
+// offCause returns the cause and true if host work is disabled or unsupported. It asks systemd until that has responded once.
+// From then on, the runner waits for a bus that is down.
+func (w *Worker) offCause(ctx context.Context) (stopCause, bool) {
 	if w.o.Config.Disabled {
 		return stopCause{api.WorkOff, Disabled, "work.disabled is set in the agent's configuration"}, true
 	}
-	if w.env != nil { // the host was supported earlier, and the runner waits for a bus that is down
+	if w.reachedSystemd {
 		return stopCause{}, false
 	}
-	if reason, message := Unsupported(w.o.Host, w.o.Systemd); reason != "" {
-		return stopCause{api.WorkOff, reason, message}, true
+	ctx, cancel := context.WithTimeout(ctx, supportTimeout)
+	defer cancel()
+	err := CheckSupport(ctx, w.o.Host, w.o.Systemd)
+	if unsupported, ok := errors.AsType[*UnsupportedError](err); ok {
+		return stopCause{api.WorkOff, unsupported.Reason, unsupported.Message}, true
+	}
+	w.reachedSystemd = err == nil
+	if wasOff := w.cause.state == api.WorkOff; wasOff && !w.reachedSystemd { // the controller would drain the node meanwhile
+		return w.cause, true
 	}
 	return stopCause{}, false
 }

@@ -48,8 +48,8 @@ func (w *Worker) sendReplies() {
 }
 
 // requireRunning returns an error unless host work is running.
-func (w *Worker) requireRunning() error {
-	if off, ok := w.offCause(); ok {
+func (w *Worker) requireRunning(ctx context.Context) error {
+	if off, ok := w.offCause(ctx); ok {
 		return reject(http.StatusConflict, "host work is not running: %s", off.message)
 	}
 	if w.env == nil || w.env.plans == nil || w.env.runner == nil {
@@ -59,8 +59,8 @@ func (w *Worker) requireRunning() error {
 }
 
 // requireStandalone returns an error if host work is off or managed by a cluster.
-func (w *Worker) requireStandalone() error {
-	if off, ok := w.offCause(); ok {
+func (w *Worker) requireStandalone(ctx context.Context) error {
+	if off, ok := w.offCause(ctx); ok {
 		return reject(http.StatusConflict, "host work is not running: %s", off.message)
 	}
 	if w.o.Joined {
@@ -72,10 +72,7 @@ func (w *Worker) requireStandalone() error {
 // Reload reads the plan directory immediately.
 func (w *Worker) Reload(ctx context.Context) error {
 	return w.runRequest(ctx, func() error {
-		if off, ok := w.offCause(); ok {
-			return reject(http.StatusConflict, "host work is not running: %s", off.message)
-		}
-		if err := w.requireStandalone(); err != nil {
+		if err := w.requireStandalone(ctx); err != nil {
 			return err
 		}
 		if w.env == nil || !w.env.watching {
@@ -89,10 +86,10 @@ func (w *Worker) Reload(ctx context.Context) error {
 // Rerun runs a stage of a package again, and all later stages.
 func (w *Worker) Rerun(ctx context.Context, r api.WorkRequest) error {
 	return w.runRequest(ctx, func() error {
-		if err := w.requireStandalone(); err != nil {
+		if err := w.requireStandalone(ctx); err != nil {
 			return err
 		}
-		n, p, err := w.findPackage(r)
+		n, p, err := w.findPackage(ctx, r)
 		if err != nil {
 			return err
 		}
@@ -115,10 +112,10 @@ func (w *Worker) Rerun(ctx context.Context, r api.WorkRequest) error {
 // Retry retries a stage that has used up its retries. With the current configuration, it also ends a backoff.
 func (w *Worker) Retry(ctx context.Context, r api.WorkRequest) error {
 	return w.runRequest(ctx, func() error {
-		if err := w.requireStandalone(); err != nil {
+		if err := w.requireStandalone(ctx); err != nil {
 			return err
 		}
-		n, p, err := w.findPackage(r)
+		n, p, err := w.findPackage(ctx, r)
 		if err != nil {
 			return err
 		}
@@ -143,11 +140,11 @@ func deferralHint(n plan.NodeWright, pkg string) string {
 // Recheck runs the check steps of complete packages again.
 func (w *Worker) Recheck(ctx context.Context, r api.WorkRequest) error {
 	return w.runRequest(ctx, func() error {
-		if err := w.requireRunning(); err != nil {
+		if err := w.requireRunning(ctx); err != nil {
 			return err
 		}
 		if r.Package != "" {
-			n, p, err := w.findPackage(r)
+			n, p, err := w.findPackage(ctx, r)
 			if err != nil {
 				return err
 			}
@@ -164,8 +161,8 @@ func (w *Worker) Recheck(ctx context.Context, r api.WorkRequest) error {
 }
 
 // findPackage returns the package that a request names, and its NodeWright.
-func (w *Worker) findPackage(r api.WorkRequest) (plan.NodeWright, stages.Package, error) {
-	if err := w.requireRunning(); err != nil {
+func (w *Worker) findPackage(ctx context.Context, r api.WorkRequest) (plan.NodeWright, stages.Package, error) {
+	if err := w.requireRunning(ctx); err != nil {
 		return plan.NodeWright{}, stages.Package{}, err
 	}
 	type hit struct {

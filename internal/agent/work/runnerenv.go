@@ -278,6 +278,7 @@ func (s *runnerEnv) prepareSteps(ctx context.Context) stopCause {
 		if err != nil {
 			return blocked(SystemdUnreachable, err)
 		}
+		s.w.reachedSystemd = true
 		limits := image.Limits{Bytes: int64(o.Config.Images.MaxSize), Entries: o.Config.Images.MaxEntries, Reserve: int64(o.Config.Images.Reserve)}
 		store, err := image.Open(s.statePath(imagesDir), limits)
 		if err != nil {

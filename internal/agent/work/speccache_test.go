@@ -180,7 +180,7 @@ func TestStatusWhenWorkIsNotRunning(t *testing.T) {
 			if reported != 1 {
 				t.Error("notified again without a change")
 			}
-			if err := w.requireStandalone(); err == nil {
+			if err := w.requireStandalone(t.Context()); err == nil {
 				t.Error("local requests are accepted in a cluster")
 			}
 		})

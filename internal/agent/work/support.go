@@ -5,36 +5,38 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"time"
 
 	"github.com/fettle-dev/fettle/internal/agent/config"
 	"github.com/fettle-dev/fettle/internal/host/hostfs"
 	"github.com/fettle-dev/fettle/internal/host/systemd"
 )
 
-// accessTimeout is ample for a denial, which the bus sends without asking systemd.
-const accessTimeout = time.Second
+// UnsupportedError means that the host cannot run packages, restarts or reboots.
+type UnsupportedError struct {
+	// Reason is NoSystemd, NoDBus or DBusDenied.
+	Reason  string
+	Message string
+}
 
-// Unsupported returns NoSystemd, NoDBus or DBusDenied and a message if the host cannot run packages, and empty strings if it can.
-// bus is nil on a host without systemd. A bus that is installed but down counts as supported.
-//
-//nolint:contextcheck // it takes at most accessTimeout, and a cancelled call would count as support
-func Unsupported(host *hostfs.Root, bus *systemd.Bus) (reason, message string) {
+func (e *UnsupportedError) Error() string { return e.Reason + ": " + e.Message }
+
+// CheckSupport returns nil if systemd responds, and an *UnsupportedError if the host offers the agent no way to reach it. Any
+// other error decides nothing: the bus is down or slow. bus is nil on a host without systemd.
+func CheckSupport(ctx context.Context, host *hostfs.Root, bus *systemd.Bus) error {
 	if bus == nil {
-		return NoSystemd, "host work is unsupported: this host does not run systemd. Health checks still run. " +
-			"Exclude the node from NodeWrights with nodeSelectors"
+		return &UnsupportedError{NoSystemd, "host work is unsupported: this host does not run systemd. Health checks still run. " +
+			"Exclude the node from NodeWrights with nodeSelectors"}
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), accessTimeout)
-	defer cancel()
-	switch err := bus.Reachable(ctx); {
+	err := bus.Reachable(ctx)
+	switch {
 	case systemd.IsDenied(err):
-		return DBusDenied, "host work is unsupported: D-Bus denies the agent access to systemd, as on Bottlerocket. Health checks still run. " +
-			"Allow that in the host's security policy, or exclude the node from NodeWrights with nodeSelectors"
+		return &UnsupportedError{DBusDenied, "host work is unsupported: D-Bus denies the agent access to systemd, as on Bottlerocket. Health checks still run. " +
+			"Allow that in the host's security policy, or exclude the node from NodeWrights with nodeSelectors"}
 	case systemd.IsOutOfReach(host, err):
-		return NoDBus, "host work is unsupported: D-Bus is not installed, so the agent cannot reach systemd. Health checks still run. " +
-			"Install and start dbus on the host, or exclude the node from NodeWrights with nodeSelectors"
+		return &UnsupportedError{NoDBus, "host work is unsupported: D-Bus is not installed, so the agent cannot reach systemd. Health checks still run. " +
+			"Install and start dbus on the host, or exclude the node from NodeWrights with nodeSelectors"}
 	}
-	return "", ""
+	return err
 }
 
 // FindStep returns the path of the fettle-step binary that the agent copies to the host. The error explains how to

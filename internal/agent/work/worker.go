@@ -89,9 +89,11 @@ type Worker struct {
 	// Only the goroutine of Run uses the following fields.
 
 	cause stopCause
-	env   *runnerEnv
-	plan  plan.Plan
-	drift driftTracker
+	// reachedSystemd is true once systemd has responded.
+	reachedSystemd bool
+	env            *runnerEnv
+	plan           plan.Plan
+	drift          driftTracker
 	// replies are sent after the next pass, for the requests that have run.
 	replies []func()
 }
@@ -104,7 +106,7 @@ func New(o Options) *Worker {
 	}
 	w.gate = newHealthGate(filepath.Join(o.Config.StateDir, baselineFile), w.trigger, o.RunCheck, o.Log)
 	w.cause = stopCause{api.WorkIdle, Starting, "the agent has not read its plan yet"}
-	if off, ok := w.offCause(); ok {
+	if off, ok := w.offCause(context.Background()); ok {
 		w.cause = off
 	}
 	w.publish()
@@ -150,7 +152,7 @@ func (w *Worker) closeEnv(ctx context.Context) {
 
 // reconcile runs one pass and returns the maximum time until the next.
 func (w *Worker) reconcile(ctx context.Context) (again time.Duration) {
-	if off, ok := w.offCause(); ok {
+	if off, ok := w.offCause(ctx); ok {
 		w.setCause(off)
 		return off.retryAfter()
 	}
@@ -159,6 +161,9 @@ func (w *Worker) reconcile(ctx context.Context) (again time.Duration) {
 	}
 	if why := w.env.open(ctx); why != (stopCause{}) {
 		w.setCause(why)
+		if !w.reachedSystemd { // an idle agent must also find out whether it could work
+			return retryInterval
+		}
 		return why.retryAfter()
 	}
 	if why := w.submitPlan(); why != (stopCause{}) {

@@ -45,9 +45,6 @@ func NewBus(socket string) *Bus {
 	return b
 }
 
-// Socket returns the path that was passed to NewBus.
-func (b *Bus) Socket() string { return b.socket }
-
 // Close closes the connection, if there is one.
 func (b *Bus) Close() {
 	b.mu.Lock()
@@ -68,8 +65,7 @@ func (b *Bus) Reachable(ctx context.Context) error {
 		return err
 	}
 	if _, err := conn.SystemStateContext(ctx); err != nil {
-		b.dropConnection(conn)
-		return fmt.Errorf("query systemd state: %w", err)
+		return b.handleCallError(conn, "get its state", err)
 	}
 	return nil
 }

@@ -159,6 +159,22 @@ func TestSystemd(t *testing.T) {
 	})
 }
 
+// The checks and the work loop share one connection. If a denial closed it, the other callers would see a bus that is down.
+func TestDenialKeepsTheConnection(t *testing.T) {
+	m, socket := machineWithBus(t)
+	exec(t, m, "sh", "-ec", `mkdir -p /etc/dbus-1/system.d; echo '<busconfig><policy context="mandatory">`+
+		`<deny send_destination="org.freedesktop.systemd1"/></policy></busconfig>' >/etc/dbus-1/system.d/deny.conf; systemctl reload-or-restart dbus`)
+	bus := systemd.NewBus(socket)
+	t.Cleanup(bus.Close)
+	first, second := bus.Reachable(t.Context()), bus.Reachable(t.Context())
+	if !systemd.IsDenied(first) || !systemd.IsDenied(second) {
+		t.Fatalf("got %v and %v, want denials", first, second)
+	}
+	if first.Error() != second.Error() { // a denial names its connection
+		t.Errorf("the second call had another connection:\n%v\n%v", first, second)
+	}
+}
+
 func TestWithoutSystemd(t *testing.T) {
 	bus := systemd.NewBus(filepath.Join(t.TempDir(), "socket"))
 	if err := bus.Reachable(timeoutContext(t, 5*time.Second)); err == nil || !strings.Contains(err.Error(), "socket") {

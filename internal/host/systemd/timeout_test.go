@@ -116,7 +116,7 @@ func serveBusOnly(conn net.Conn, onIgnored func()) {
 // If systemd, logind or the bus hangs, every call times out even without a caller's deadline. The error names the call.
 func TestEveryCallTimesOut(t *testing.T) {
 	calls := map[string]func(context.Context, *systemd.Bus) error{
-		"query systemd state":    func(ctx context.Context, b *systemd.Bus) error { return b.Reachable(ctx) },
+		"get its state":          func(ctx context.Context, b *systemd.Bus) error { return b.Reachable(ctx) },
 		"list units":             func(ctx context.Context, b *systemd.Bus) error { _, err := b.Units(ctx, "a.service"); return err },
 		"list failed units":      func(ctx context.Context, b *systemd.Bus) error { _, err := b.FailedUnits(ctx); return err },
 		"list units matching a*": func(ctx context.Context, b *systemd.Bus) error { _, err := b.UnitsLike(ctx, "a*"); return err },
