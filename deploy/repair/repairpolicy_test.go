@@ -14,7 +14,7 @@ import (
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/agent/catalogue"
-	"github.com/fettle-dev/fettle/internal/decide/maintenance"
+	"github.com/fettle-dev/fettle/internal/decide/faults"
 	"github.com/fettle-dev/fettle/internal/decide/repair"
 	"github.com/fettle-dev/fettle/internal/probes/gpu"
 	"github.com/fettle-dev/fettle/internal/probes/runtime"
@@ -60,7 +60,7 @@ func repairOf(policy *fettlev1alpha1.RepairPolicy, check fettlev1alpha1.HostChec
 	now := time.Now()
 	check.Since = metav1.NewTime(now.Add(-age))
 	node := &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "gpu-1", Labels: map[string]string{corev1.LabelOSStable: "linux"}}}
-	health := maintenance.Health{Node: node, Reporting: true, Checks: []fettlev1alpha1.HostCheck{check}}
+	health := faults.Health{Node: node, Reporting: true, Checks: []fettlev1alpha1.HostCheck{check}}
 	repairs := repair.Evaluate(policy, repair.Fleet{Now: now, Nodes: []repair.Node{{Health: health}}}).Repairs
 	if len(repairs) == 0 {
 		return ""

@@ -14,9 +14,9 @@ import (
 	readinessv1alpha1 "github.com/fettle-dev/fettle/api/readiness/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/controller/intern"
 	"github.com/fettle-dev/fettle/internal/decide/capacity"
+	"github.com/fettle-dev/fettle/internal/decide/faults"
 	"github.com/fettle-dev/fettle/internal/decide/nodelabels"
 	"github.com/fettle-dev/fettle/internal/decide/nodemeta"
-	"github.com/fettle-dev/fettle/internal/decide/planner"
 )
 
 // placeholderAnnotations replaces the annotations of a node that has only unrelated ones, because a patch must know
@@ -53,7 +53,7 @@ func Trim(obj any) (any, error) {
 	trimmed.Status.NodeInfo.KubeletVersion = intern.String(node.Status.NodeInfo.KubeletVersion)
 	trimmed.Status.NodeInfo.ContainerRuntimeVersion = intern.String(node.Status.NodeInfo.ContainerRuntimeVersion)
 	trimmed.Status.Allocatable = internResources(node.Status.Allocatable)
-	if planner.HasUnhealthyGPUs(node) {
+	if faults.HasUnhealthyGPUs(node) {
 		trimmed.Status.Capacity = node.Status.Capacity
 	}
 	if all := node.Status.Conditions; len(all) > 0 {

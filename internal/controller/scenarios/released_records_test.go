@@ -18,7 +18,7 @@ import (
 	readinessv1alpha1 "github.com/fettle-dev/fettle/api/readiness/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/controller"
 	"github.com/fettle-dev/fettle/internal/decide/capacity"
-	"github.com/fettle-dev/fettle/internal/decide/harm"
+	"github.com/fettle-dev/fettle/internal/decide/faults"
 	"github.com/fettle-dev/fettle/internal/decide/hoststatus"
 	"github.com/fettle-dev/fettle/internal/decide/maintenance"
 	"github.com/fettle-dev/fettle/internal/decide/nodemeta"
@@ -234,7 +234,7 @@ func TestReleasedRepairsKeepTheirIncident(t *testing.T) {
 			t.Errorf("HasSharedCause is %t for %s", got, m.Name)
 		}
 		if onset := m.Annotations[fettlev1alpha1.SharedCauseAnnotation]; onset != "" {
-			assertOpens[harm.Onset](t, onset)
+			assertOpens[faults.Onset](t, onset)
 		}
 	}
 }

@@ -16,6 +16,7 @@ import (
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/controller/hosts"
 	"github.com/fettle-dev/fettle/internal/controller/nodestore"
+	"github.com/fettle-dev/fettle/internal/decide/faults"
 	"github.com/fettle-dev/fettle/internal/decide/gpupods"
 	"github.com/fettle-dev/fettle/internal/decide/hoststatus"
 	"github.com/fettle-dev/fettle/internal/decide/nodemeta"
@@ -107,8 +108,8 @@ func sameDesiredState(a, b client.Object) bool {
 
 // sameForeignWork reports whether two versions of a node show the same work of other controllers.
 func sameForeignWork(a, b *corev1.Node) bool {
-	workA, noticeA := view.ForeignSigns(a)
-	workB, noticeB := view.ForeignSigns(b)
+	workA, noticeA := nodemeta.ForeignSigns(a)
+	workB, noticeB := nodemeta.ForeignSigns(b)
 	now := time.Now()
 	return workA == workB && noticeA == noticeB && view.ForeignCordon(a, now).Until.Equal(view.ForeignCordon(b, now).Until)
 }
@@ -120,7 +121,7 @@ func (c *Controller) nodeChanged(before, after any) {
 	if !okBefore || !okAfter {
 		return
 	}
-	availabilityChanged := previous.Spec.Unschedulable != current.Spec.Unschedulable || view.IsReady(previous) != view.IsReady(current) ||
+	availabilityChanged := previous.Spec.Unschedulable != current.Spec.Unschedulable || faults.IsReady(previous) != faults.IsReady(current) ||
 		nodemeta.NeverServed(previous) != nodemeta.NeverServed(current)
 	ownerChanged := !sameForeignWork(previous, current) || racks.ReasonOf(previous) != racks.ReasonOf(current) ||
 		previous.Annotations[fettlev1alpha1.MaintenanceAnnotation] != current.Annotations[fettlev1alpha1.MaintenanceAnnotation]

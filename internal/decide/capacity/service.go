@@ -9,9 +9,9 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
+	"github.com/fettle-dev/fettle/internal/decide/faults"
 	"github.com/fettle-dev/fettle/internal/decide/nodemeta"
 	"github.com/fettle-dev/fettle/internal/decide/taints"
-	"github.com/fettle-dev/fettle/internal/decide/view"
 )
 
 // kubernetesPrefix starts the taints that Kubernetes derives from a node's conditions.
@@ -25,7 +25,7 @@ var problemPrefixes = []string{
 
 // TakesPods reports whether a node is in service. problems is the result of ProblemTaints.
 func TakesPods(node *corev1.Node, problems []corev1.Taint) bool {
-	return view.IsReady(node) && !node.Spec.Unschedulable && len(problems) == 0
+	return faults.IsReady(node) && !node.Spec.Unschedulable && len(problems) == 0
 }
 
 // ProblemTaints returns the taints that keep pods off a node because of its state, other than that of the cordon. A taint that

@@ -11,12 +11,12 @@ import (
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/decide/faults"
 	"github.com/fettle-dev/fettle/internal/decide/maintenance"
 	"github.com/fettle-dev/fettle/internal/decide/nodemeta"
 	"github.com/fettle-dev/fettle/internal/decide/racks"
 	"github.com/fettle-dev/fettle/internal/decide/spread"
 	"github.com/fettle-dev/fettle/internal/decide/taints"
-	"github.com/fettle-dev/fettle/internal/decide/view"
 	"github.com/fettle-dev/fettle/internal/reasons/builtin"
 )
 
@@ -123,7 +123,7 @@ func (n Node) Why(now time.Time) Why {
 	if n.Spec.Unschedulable {
 		all = append(all, cordon)
 	}
-	if !view.IsReady(n.Node) {
+	if !faults.IsReady(n.Node) {
 		all = append(all, NotReady)
 	}
 	all = append(all, n.whyTainted(problems, previous)...)

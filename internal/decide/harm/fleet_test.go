@@ -7,7 +7,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
-	"github.com/fettle-dev/fettle/internal/decide/maintenance"
+	"github.com/fettle-dev/fettle/internal/decide/faults"
 )
 
 // The work on each node starts and ends at these times.
@@ -72,8 +72,8 @@ func fleetAt(now time.Duration, nodes map[string]testNode) *Fleet {
 	return &Fleet{
 		Now:   returned.Add(now),
 		Nodes: func() map[string]*corev1.Node { return objects },
-		Health: func(n *corev1.Node) maintenance.Health {
-			return maintenance.Health{Node: n, Checks: nodes[n.Name].checks, Reporting: !nodes[n.Name].silent}
+		Health: func(n *corev1.Node) faults.Health {
+			return faults.Health{Node: n, Checks: nodes[n.Name].checks, Reporting: !nodes[n.Name].silent}
 		},
 		History: func(name string) []*fettlev1alpha1.Maintenance { return nodes[name].history },
 		Plans:   func(name string) []fettlev1alpha1.PlannedWork { return nodes[name].plans },
@@ -101,5 +101,5 @@ func findLate(f *Fleet, known ...fettlev1alpha1.KnownFault) Record {
 
 // touching is work that has changed only the node "n", and has excused some of its faults.
 func touching(excused int) Cause {
-	return Cause{Touched: func(node string, _ time.Time) bool { return node == "n" }, Excused: func(Fault) int { return excused }}
+	return Cause{Touched: func(node string, _ time.Time) bool { return node == "n" }, Excused: func(faults.Fault) int { return excused }}
 }

@@ -9,6 +9,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/decide/faults"
 	"github.com/fettle-dev/fettle/internal/decide/maintenance"
 	"github.com/fettle-dev/fettle/internal/decide/spread"
 )
@@ -23,24 +24,24 @@ type faultyNode struct {
 }
 
 // nodesWith returns each node with a fault once. Only its first call reads the fleet.
-func (f *Fleet) nodesWith(fault Fault) []faultyNode {
+func (f *Fleet) nodesWith(fault faults.Fault) []faultyNode {
 	if f.byFault == nil {
 		f.byFault = f.indexFaults()
 	}
 	return f.byFault[fault]
 }
 
-func (f *Fleet) indexFaults() map[Fault][]faultyNode {
-	byFault := map[Fault][]faultyNode{}
+func (f *Fleet) indexFaults() map[faults.Fault][]faultyNode {
+	byFault := map[faults.Fault][]faultyNode{}
 	for name, node := range f.Nodes() {
-		began := map[Fault][]time.Time{}
+		began := map[faults.Fault][]time.Time{}
 		for _, o := range f.onsets(node) {
 			began[o.Fault] = append(began[o.Fault], o.Since)
 		}
 		history := f.History(name)
 		for _, m := range history {
 			if t := m.Status.Trigger; t != nil {
-				fault := FaultOf(t)
+				fault := faults.OfTrigger(t)
 				began[fault] = append(began[fault], t.Since.Time)
 			}
 		}
@@ -55,7 +56,7 @@ func (f *Fleet) indexFaults() map[Fault][]faultyNode {
 // hasOtherCause reports whether nodes that the work has not touched got the same fault at about the same time. It uses the
 // time of the fault, or the harmed nodes would excuse each other after RecentTime. A single such node may have a recurring fault of
 // its own, so it excuses only a few.
-func (f *Fleet) hasOtherCause(o Onset, c Cause) bool {
+func (f *Fleet) hasOtherCause(o faults.Onset, c Cause) bool {
 	isSameTime := func(began time.Time) bool { return began.Sub(o.Since).Abs() <= spread.SameTime }
 	witnesses := 0
 	for _, n := range f.nodesWith(o.Fault) {

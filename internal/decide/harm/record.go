@@ -2,13 +2,12 @@ package harm
 
 import (
 	"slices"
-	"strings"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
-	"github.com/fettle-dev/fettle/internal/decide/maintenance"
+	"github.com/fettle-dev/fettle/internal/decide/faults"
 	"github.com/fettle-dev/fettle/internal/decide/planner"
 	"github.com/fettle-dev/fettle/internal/decide/spread"
 	"github.com/fettle-dev/fettle/internal/reasons/builtin"
@@ -21,45 +20,13 @@ const (
 	RecentTime = 24 * time.Hour
 )
 
-// Fault identifies a fault on any node.
-type Fault struct {
-	// Check is empty if Reason describes the node as a whole.
-	Check  string `json:"check,omitempty"`
-	Reason string `json:"reason"`
-}
-
-// Matches reports whether an admission knows the fault.
-func (f Fault) Matches(known fettlev1alpha1.KnownFault) bool {
-	return known.Check == f.Check && (known.Reason == "" || known.Reason == f.Reason)
-}
-
-// notReady is the fault of a node whose Ready condition is not True.
-var notReady = Fault{Reason: "NotReady"}
-
 // noGPUs is the fault of a node that has stopped offering GPUs to pods.
-var noGPUs = Fault{Reason: planner.NoGPUsOffered}
-
-// FaultOf returns the fault of a repair.
-func FaultOf(t *fettlev1alpha1.Trigger) Fault {
-	switch t.Condition {
-	case "":
-		return Fault{Check: t.Check, Reason: t.Reason}
-	case string(corev1.NodeReady):
-		return notReady
-	}
-	return Fault{Reason: t.Condition + "=" + t.Reason}
-}
-
-// Onset is the beginning of a fault on one node.
-type Onset struct {
-	Fault
-	Since time.Time `json:"since"`
-}
+var noGPUs = faults.Fault{Reason: planner.NoGPUsOffered}
 
 // Record is the harm to one node. It is stored, because a reboot or the deletion of the Node erases the evidence. Later releases
 // must be able to read it.
 type Record struct {
-	Onset
+	faults.Onset
 	// Late is true if the node had returned to service.
 	Late bool `json:"late,omitempty"`
 	// Excused is true if the harm has another cause.
@@ -104,7 +71,7 @@ type Fleet struct {
 	Gate *fettlev1alpha1.HealthGate
 	// Nodes returns all nodes by name.
 	Nodes   func() map[string]*corev1.Node
-	Health  func(*corev1.Node) maintenance.Health
+	Health  func(*corev1.Node) faults.Health
 	History func(node string) []*fettlev1alpha1.Maintenance
 	// Plans returns the entries of a node's HostWork.
 	Plans func(node string) []fettlev1alpha1.PlannedWork
@@ -112,7 +79,7 @@ type Fleet struct {
 	Worker func(*corev1.Node) Worker
 
 	// byFault is nil until the first call of nodesWith.
-	byFault map[Fault][]faultyNode
+	byFault map[faults.Fault][]faultyNode
 }
 
 // Watches reports whether a node that has returned at a time, which may be zero, is checked for late faults.
@@ -124,11 +91,11 @@ func (f *Fleet) FindLate(node *corev1.Node, started, returned time.Time, known [
 	if !mayBeHarmed(node) {
 		return Record{}, false
 	}
-	onsets := slices.DeleteFunc(f.onsets(node), func(o Onset) bool { return o.Since.Before(returned) || o.Since.After(returned.Add(LateTime)) })
+	onsets := slices.DeleteFunc(f.onsets(node), func(o faults.Onset) bool { return o.Since.Before(returned) || o.Since.After(returned.Add(LateTime)) })
 	for _, c := range f.Health(node).Checks {
 		duringWork := !c.Since.Time.Before(started) && !c.Since.After(returned)
-		if duringWork && c.Status != planner.CheckFatal && planner.StopsJobs(f.Gate, c) {
-			onsets = append(onsets, Onset{Fault{c.Check, c.Reason}, c.Since.Time})
+		if duringWork && c.Status != faults.CheckFatal && planner.StopsJobs(f.Gate, c) {
+			onsets = append(onsets, faults.Onset{faults.Fault{c.Check, c.Reason}, c.Since.Time})
 		}
 	}
 	for _, o := range onsets {
@@ -140,14 +107,14 @@ func (f *Fleet) FindLate(node *corev1.Node, started, returned time.Time, known [
 }
 
 // onsets returns the faults of a node that stop jobs, and that no present work explains.
-func (f *Fleet) onsets(node *corev1.Node) (all []Onset) {
+func (f *Fleet) onsets(node *corev1.Node) (all []faults.Onset) {
 	if !mayBeHarmed(node) {
 		return nil
 	}
 	worker := f.Worker(node)
 	for _, c := range node.Status.Conditions {
 		if worker == NoWorker && c.Type == corev1.NodeReady && c.Status != corev1.ConditionTrue {
-			return []Onset{{notReady, c.LastTransitionTime.Time}}
+			return []faults.Onset{{faults.NotReady, c.LastTransitionTime.Time}}
 		}
 	}
 	health := f.Health(node)
@@ -155,9 +122,9 @@ func (f *Fleet) onsets(node *corev1.Node) (all []Onset) {
 		switch unexplained := worker == NoWorker || worker == Others && builtin.IsGPUHardware(c.Reason); {
 		case !unexplained:
 		case planner.StopsJobs(f.Gate, c):
-			all = append(all, Onset{Fault{c.Check, c.Reason}, c.Since.Time})
-		case builtin.Reason(c.Reason).WithholdsGPUs && planner.HasWithdrawnGPUs(node, health.Host) && planner.MissesGPUOffer(f.Gate, node, health.Host):
-			all = append(all, Onset{noGPUs, c.Since.Time}) // the Node does not show since when
+			all = append(all, faults.Onset{faults.Fault{c.Check, c.Reason}, c.Since.Time})
+		case builtin.Reason(c.Reason).WithholdsGPUs && faults.HasWithdrawnGPUs(node, health.Host) && planner.MissesGPUOffer(f.Gate, node, health.Host):
+			all = append(all, faults.Onset{noGPUs, c.Since.Time}) // the Node does not show since when
 		}
 	}
 	return all
@@ -165,14 +132,7 @@ func (f *Fleet) onsets(node *corev1.Node) (all []Onset) {
 
 // mayBeHarmed is also true for a node with GPUs that shows no offer of them, because only its Host shows that of a DRA driver.
 func mayBeHarmed(node *corev1.Node) bool {
-	return MayBeFaulty(node) || !planner.OffersGPUs(node, nil) && spread.InGPUPool(node, nil)
-}
-
-// MayBeFaulty spares a healthy node the read of its Host.
-func MayBeFaulty(node *corev1.Node) bool {
-	return slices.ContainsFunc(node.Status.Conditions, func(c corev1.NodeCondition) bool {
-		return c.Status != corev1.ConditionTrue && (c.Type == corev1.NodeReady || strings.HasPrefix(string(c.Type), fettlev1alpha1.ConditionPrefix))
-	})
+	return faults.MayBeFaulty(node) || !faults.OffersGPUs(node, nil) && spread.InGPUPool(node, nil)
 }
 
 // Cause is the work that a record counts against.
@@ -180,7 +140,7 @@ type Cause struct {
 	// Touched reports whether the work has changed a node since a time.
 	Touched func(node string, since time.Time) bool
 	// Excused counts its records that have a fault and are excused.
-	Excused func(Fault) int
+	Excused func(faults.Fault) int
 }
 
 // Update returns the present version of a node's record. keep is false once that of a late fault is no longer needed.
@@ -209,10 +169,10 @@ func (f *Fleet) Update(name string, r Record, c Cause) (_ Record, keep bool) {
 func (f *Fleet) HasEnded(node *corev1.Node, r Record) bool {
 	health := f.Health(node)
 	if r.Fault == noGPUs {
-		return planner.OffersGPUs(node, health.Host)
+		return faults.OffersGPUs(node, health.Host)
 	}
 	stillFails := func(c fettlev1alpha1.HostCheck) bool {
-		return c.Check == r.Check && (c.Status == planner.CheckUnknown || builtin.StopsJobs(c))
+		return c.Check == r.Check && (c.Status == faults.CheckUnknown || builtin.StopsJobs(c))
 	}
 	ready := slices.ContainsFunc(node.Status.Conditions, func(c corev1.NodeCondition) bool {
 		return c.Type == corev1.NodeReady && c.Status == corev1.ConditionTrue
@@ -222,7 +182,7 @@ func (f *Fleet) HasEnded(node *corev1.Node, r Record) bool {
 
 // hasRelapsed reports whether the same check fails again, or another one soon after it.
 func (f *Fleet) hasRelapsed(node *corev1.Node, r Record) bool {
-	return slices.ContainsFunc(f.onsets(node), func(o Onset) bool {
+	return slices.ContainsFunc(f.onsets(node), func(o faults.Onset) bool {
 		return o.Since.After(r.Since) && (o.Check == r.Check || o.Since.Sub(r.Since) <= LateTime)
 	})
 }

@@ -8,6 +8,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/decide/faults"
 	"github.com/fettle-dev/fettle/internal/decide/planner"
 )
 
@@ -15,7 +16,7 @@ import (
 func (v *view) awaitAdmission() bool {
 	s := &v.m.Status
 	s.NodeUID = v.Health.Node.UID
-	s.BootID = cmp.Or(s.BootID, v.Health.bootID())
+	s.BootID = cmp.Or(s.BootID, bootID(v.Health))
 	if s.Trigger == nil {
 		v.recordTrigger()
 	}
@@ -77,7 +78,7 @@ func (v *view) start() bool {
 	s := &v.m.Status
 	s.StartTime = &v.now
 	if isRepair(v.m) && v.Restored.IsZero() {
-		s.BootID = v.Health.bootID()
+		s.BootID = bootID(v.Health)
 	}
 	s.Admission = v.newAdmission()
 	v.Unready.Record(s.Admission)
@@ -93,7 +94,7 @@ func (v *view) newAdmission() *fettlev1alpha1.Admission {
 	if RepairOfFault(v.m) == nil || keepsNodeInService(v.m) {
 		return a
 	}
-	if before := planner.HostBefore(a); before != nil && v.Health.offeredGPUsUntil(v.m.Status.Trigger) {
+	if before := planner.HostBefore(a); before != nil && v.Health.OfferedGPUsUntil(v.m.Status.Trigger) {
 		before.OfferedGPUs = true
 	}
 	return a
@@ -107,8 +108,8 @@ func previousWait(m *fettlev1alpha1.Maintenance) string {
 }
 
 // Precondition returns why a Maintenance cannot start on a node in this state, or the zero Wait.
-func Precondition(m *fettlev1alpha1.Maintenance, h Health) planner.Wait {
-	if r := m.Spec.Repair; r != nil && h.faultState(r.When, m.Status.Trigger) == faultUnclear {
+func Precondition(m *fettlev1alpha1.Maintenance, h faults.Health) planner.Wait {
+	if r := m.Spec.Repair; r != nil && stateOfFault(h, r.When, m.Status.Trigger) == faultUnclear {
 		return planner.Wait{Reason: planner.FaultUnclear, Detail: m.Status.Trigger.Check}
 	}
 	if !h.Reporting && !startsWithoutAgent(m) {

@@ -133,7 +133,7 @@ func (v *view) act(a *fettlev1alpha1.Attempt) bool {
 	}
 	v.recordTrigger()
 	a.ActionTime = &v.now
-	a.BootIDBefore = v.Health.bootID()
+	a.BootIDBefore = bootID(v.Health)
 	return true
 }
 

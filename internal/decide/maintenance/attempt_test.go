@@ -4,11 +4,12 @@ import (
 	"testing"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/decide/faults"
 	"github.com/fettle-dev/fettle/internal/decide/planner"
 )
 
 func TestWhatHappensBeforeTheAction(t *testing.T) {
-	unclearFault := func(in *Input) { in.Health.Checks[0].Status = planner.CheckUnknown }
+	unclearFault := func(in *Input) { in.Health.Checks[0].Status = faults.CheckUnknown }
 	unreported := func(in *Input) {
 		in.Unreported = true
 		Current(in.Maintenance).StartTime = testTime

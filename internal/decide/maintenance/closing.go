@@ -5,6 +5,7 @@ import (
 	"time"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/decide/faults"
 	"github.com/fettle-dev/fettle/internal/decide/nodemeta"
 	"github.com/fettle-dev/fettle/internal/decide/planner"
 	"github.com/fettle-dev/fettle/internal/reasons/builtin"
@@ -47,7 +48,7 @@ func IsHandedOver(m *fettlev1alpha1.Maintenance) bool {
 }
 
 // ClosedByFault reports whether a repair or a rule's taint keeps jobs off the node for a fault, and when the first such fault began.
-func (h Health) ClosedByFault(history []*fettlev1alpha1.Maintenance) (since time.Time, closed bool) {
+func ClosedByFault(h faults.Health, history []*fettlev1alpha1.Maintenance) (since time.Time, closed bool) {
 	add := func(began time.Time) {
 		if !closed || began.Before(since) {
 			since = began
@@ -63,7 +64,7 @@ func (h Health) ClosedByFault(history []*fettlev1alpha1.Maintenance) (since time
 		}
 	}
 	for _, c := range h.Checks {
-		if builtin.StopsJobs(c) && h.isTaintedAfterService() {
+		if builtin.StopsJobs(c) && isTaintedAfterService(h) {
 			add(c.Since.Time)
 		}
 	}
@@ -71,7 +72,7 @@ func (h Health) ClosedByFault(history []*fettlev1alpha1.Maintenance) (since time
 }
 
 // isTaintedAfterService reports whether a rule's taint has taken the node out of service, and not kept it from entering it.
-func (h Health) isTaintedAfterService() bool {
+func isTaintedAfterService(h faults.Health) bool {
 	return !nodemeta.NeverServed(h.Node) && planner.Tainted(h.Node)
 }
 

@@ -7,13 +7,14 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/decide/faults"
 )
 
 func TestNodeIsAwayWhileItsRestoredHostHasNoAgent(t *testing.T) {
 	node := &corev1.Node{Status: corev1.NodeStatus{Conditions: []corev1.NodeCondition{{Type: corev1.NodeReady, Status: corev1.ConditionTrue}}}}
 	now := metav1.Unix(1e9, 0)
 	for action, want := range map[fettlev1alpha1.StepAction]bool{fettlev1alpha1.StepReboot: true, fettlev1alpha1.StepExternal: false} {
-		v := &view{Input: Input{Now: now.Time, Health: Health{Node: node}}, now: now}
+		v := &view{Input: Input{Now: now.Time, Health: faults.Health{Node: node}}, now: now}
 		a := &fettlev1alpha1.Attempt{Action: action, ActionTime: &now}
 		v.recordResult(a, fettlev1alpha1.AttemptTimedOut, "")
 		if a.NodeAway != want {

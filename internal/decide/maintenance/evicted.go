@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/decide/faults"
 	"github.com/fettle-dev/fettle/internal/text"
 )
 
@@ -27,7 +28,7 @@ func WithEviction(pods fettlev1alpha1.EvictedPods, namespace, name string) fettl
 func EvictionCause(m *fettlev1alpha1.Maintenance) string {
 	why := m.Spec.Reason
 	if fault := FaultOf(m); fault != nil {
-		why = Describe(fault) + text.Prefixed(" on ", strings.Join(fault.Subjects, ", "))
+		why = faults.Describe(fault) + text.Prefixed(" on ", strings.Join(fault.Subjects, ", "))
 	}
 	return "Maintenance " + m.Name + ": " + why
 }

@@ -1,7 +1,6 @@
 package maintenance
 
 import (
-	"cmp"
 	"encoding/json"
 	"slices"
 	"time"
@@ -9,8 +8,8 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/decide/faults"
 	"github.com/fettle-dev/fettle/internal/decide/parts"
-	"github.com/fettle-dev/fettle/internal/decide/planner"
 	"github.com/fettle-dev/fettle/internal/reasons/builtin"
 	"github.com/fettle-dev/fettle/internal/text"
 )
@@ -49,7 +48,7 @@ func savedCheckFaults(m *fettlev1alpha1.Maintenance) []fettlev1alpha1.HostCheck 
 
 // SavesEvidence reports whether the next status of a Maintenance needs new evidence. A repair saves it when it first sees its fault,
 // and again with its first action or its quarantine, because it may have waited for days. Other work saves it with a quarantine.
-func SavesEvidence(m *fettlev1alpha1.Maintenance, status *fettlev1alpha1.MaintenanceStatus, h Health) bool {
+func SavesEvidence(m *fettlev1alpha1.Maintenance, status *fettlev1alpha1.MaintenanceStatus, h faults.Health) bool {
 	next := &fettlev1alpha1.Maintenance{Status: *status}
 	switch {
 	case !isOwnNode(status, h.Node):
@@ -65,7 +64,7 @@ func SavesEvidence(m *fettlev1alpha1.Maintenance, status *fettlev1alpha1.Mainten
 }
 
 // Collect returns the evidence of a node whose Node and Host are not trimmed. repair may be nil.
-func Collect(h Health, repair *fettlev1alpha1.Repair, now time.Time) *fettlev1alpha1.Evidence {
+func Collect(h faults.Health, repair *fettlev1alpha1.Repair, now time.Time) *fettlev1alpha1.Evidence {
 	e := &fettlev1alpha1.Evidence{
 		Time:          metav1.NewTime(now.Truncate(time.Second)),
 		ProviderID:    text.Truncate(h.Node.Spec.ProviderID, maxProviderID),
@@ -74,10 +73,10 @@ func Collect(h Health, repair *fettlev1alpha1.Repair, now time.Time) *fettlev1al
 	var subjects []string
 	for _, c := range h.Checks {
 		switch {
-		case h.isCause(&c, repair):
+		case isCause(h, &c, repair):
 			e.Faults = append(e.Faults, c)
 			subjects = append(subjects, c.Subjects...)
-		case c.Status != planner.CheckUnknown:
+		case c.Status != faults.CheckUnknown:
 			e.OtherChecks = append(e.OtherChecks, c)
 		}
 	}
@@ -86,16 +85,11 @@ func Collect(h Health, repair *fettlev1alpha1.Repair, now time.Time) *fettlev1al
 	return e
 }
 
-// Hardware returns the identity of the node's parts, or nil. The controller's cache has only those that a check names.
-func (h Health) Hardware() *fettlev1alpha1.HostHardware {
-	return cmp.Or(h.Host, &fettlev1alpha1.Host{}).Status.Hardware
-}
-
 // isCause reports whether a check is why the node is out of service. Unless a rule names checks, any that keeps pods off is.
-func (h Health) isCause(c *fettlev1alpha1.HostCheck, repair *fettlev1alpha1.Repair) bool {
+func isCause(h faults.Health, c *fettlev1alpha1.HostCheck, repair *fettlev1alpha1.Repair) bool {
 	if repair != nil {
 		if f := h.Match(repair.When); f == nil || f.Trigger.Condition == "" {
-			return matchesAny(repair.When, c)
+			return faults.MatchesAny(repair.When, c)
 		}
 	}
 	return builtin.StopsJobs(*c)
@@ -153,25 +147,14 @@ func FaultOf(m *fettlev1alpha1.Maintenance) *fettlev1alpha1.Trigger {
 	return &fault
 }
 
-// FaultName returns a fault in one word, such as GPULost or Ready=Unknown, or "" if it is nil.
-func FaultName(f *fettlev1alpha1.Trigger) string {
-	switch {
-	case f == nil:
-		return ""
-	case f.Condition != "":
-		return f.Condition + "=" + f.Reason
-	}
-	return f.Reason
-}
-
 // FaultsFound is like FaultOf, but returns every fault that the rule has matched, without its details.
-func FaultsFound(m *fettlev1alpha1.Maintenance) (all []Fault) {
+func FaultsFound(m *fettlev1alpha1.Maintenance) (all []faults.Match) {
 	trigger := m.Status.Trigger
 	for _, c := range savedCheckFaults(m) {
-		all = append(all, Fault{Trigger: fettlev1alpha1.Trigger{Check: c.Check, Reason: c.Reason, Since: c.Since}})
+		all = append(all, faults.Match{Trigger: fettlev1alpha1.Trigger{Check: c.Check, Reason: c.Reason, Since: c.Since}})
 	}
 	if len(all) == 0 && trigger != nil {
-		return []Fault{{Trigger: *trigger}}
+		return []faults.Match{{Trigger: *trigger}}
 	}
 	return all
 }

@@ -7,6 +7,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/decide/faults"
 	"github.com/fettle-dev/fettle/internal/decide/planner"
 )
 
@@ -21,8 +22,8 @@ var (
 	packageStep  = fettlev1alpha1.MaintenanceStep{RunPackage: &fettlev1alpha1.MaintenancePackage{}}
 	externalStep = fettlev1alpha1.MaintenanceStep{External: &fettlev1alpha1.ExternalStep{}}
 
-	fanFault = fettlev1alpha1.HostCheck{Check: "fans", Status: planner.CheckFatal, Reason: "FanFailed"}
-	gpuFault = fettlev1alpha1.HostCheck{Check: "gpu", Status: planner.CheckFatal, Reason: "GPULost"}
+	fanFault = fettlev1alpha1.HostCheck{Check: "fans", Status: faults.CheckFatal, Reason: "FanFailed"}
+	gpuFault = fettlev1alpha1.HostCheck{Check: "gpu", Status: faults.CheckFatal, Reason: "GPULost"}
 )
 
 // repairing returns an urgent repair of fanFault that has begun the first of its steps, on a drained node that has the fault.
@@ -41,7 +42,7 @@ func repairing(steps ...fettlev1alpha1.MaintenanceStep) Input {
 	node := &corev1.Node{ObjectMeta: metav1.ObjectMeta{UID: "node"}, Spec: corev1.NodeSpec{Unschedulable: true}}
 	node.Status.NodeInfo.BootID = "first"
 	node.Status.Conditions = []corev1.NodeCondition{{Type: corev1.NodeReady, Status: corev1.ConditionTrue}}
-	health := Health{
+	health := faults.Health{
 		Node: node, Host: &fettlev1alpha1.Host{}, Reporting: true, Checks: []fettlev1alpha1.HostCheck{fanFault},
 		Agent: &fettlev1alpha1.HostAgent{},
 	}

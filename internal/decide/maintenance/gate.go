@@ -8,6 +8,7 @@ import (
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/decide/faults"
 	"github.com/fettle-dev/fettle/internal/decide/hoststatus"
 	"github.com/fettle-dev/fettle/internal/decide/nodemeta"
 	"github.com/fettle-dev/fettle/internal/decide/planner"
@@ -17,7 +18,7 @@ import (
 func (v *view) verifyInput() planner.VerifyInput {
 	in := planner.VerifyInput{
 		Now: v.Now, Node: v.Health.Node, Host: v.Health.Host, Admission: v.m.Status.Admission, Gate: v.Gate, Report: v.reported(),
-		Unobserved: v.Health.Unobserved, AgentSilent: v.Health.agentIsSilent(), Unreported: v.Unreported,
+		Unobserved: v.Health.Unobserved, AgentSilent: v.Health.AgentIsSilent(), Unreported: v.Unreported,
 	}
 	if !isStopping(v.m) && v.fault() == faultGone {
 		in.Problem = v.remainingFault(in)
@@ -99,7 +100,7 @@ func (v *view) remainingFault(in planner.VerifyInput) string {
 	}
 	for _, c := range before.Failing {
 		check := c.HostCheck()
-		if !matchesAny(v.m.Spec.Repair.When, &check) {
+		if !faults.MatchesAny(v.m.Spec.Repair.When, &check) {
 			continue
 		}
 		if fatal := in.FatalIn(c.Condition); fatal != "" {
@@ -115,7 +116,7 @@ func (v *view) describeRemaining() string {
 	if f := v.Health.Match(v.m.Spec.Repair.When); f != nil {
 		trigger = &f.Trigger
 	}
-	message := "the fault is still there: " + Describe(trigger)
+	message := "the fault is still there: " + faults.Describe(trigger)
 	if found := hoststatus.Faults(v.Health.Host, fettlev1alpha1.HostFault.AwaitsReboot); len(found) > 0 && ReleasePending(v.m) {
 		message += "; a release ends " + found[0].Reason + " only after a reboot"
 	}

@@ -6,6 +6,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/decide/faults"
 	"github.com/fettle-dev/fettle/internal/decide/planner"
 )
 
@@ -25,7 +26,7 @@ func (v *view) hasHarmed() bool {
 
 // wentDown reports whether the kubelet or the agent has stopped reporting since the admission.
 func (v *view) wentDown() bool {
-	lostKubelet := hadCondition(v.m, string(corev1.NodeReady), corev1.ConditionTrue) && !v.Health.ready()
+	lostKubelet := hadCondition(v.m, string(corev1.NodeReady), corev1.ConditionTrue) && !v.Health.IsReady()
 	lostAgent := hadCondition(v.m, fettlev1alpha1.ConditionAgentReady, corev1.ConditionTrue) && !v.Health.Reporting
 	return lostKubelet || lostAgent
 }
@@ -43,7 +44,7 @@ func (v *view) isUnrelatedFault(c fettlev1alpha1.HostCheck) bool {
 	if before == nil || !v.Health.Reporting {
 		return false
 	}
-	if !planner.StopsJobs(v.Gate, c) || matchesAny(v.m.Spec.Repair.When, &c) {
+	if !planner.StopsJobs(v.Gate, c) || faults.MatchesAny(v.m.Spec.Repair.When, &c) {
 		return false
 	}
 	return !slices.ContainsFunc(before.Failing, func(earlier fettlev1alpha1.FailingCheck) bool { return v.isFormOf(c, earlier) })
@@ -54,7 +55,7 @@ func (v *view) isUnrelatedFault(c fettlev1alpha1.HostCheck) bool {
 func (v *view) isFormOf(c fettlev1alpha1.HostCheck, earlier fettlev1alpha1.FailingCheck) bool {
 	sameCheck := earlier.Check == c.Check
 	sameCondition := earlier.Condition != "" && earlier.Condition == c.Condition
-	if earlier.Status == planner.CheckFatal || isTriggeredBy(v.m, earlier.Check) {
+	if earlier.Status == faults.CheckFatal || isTriggeredBy(v.m, earlier.Check) {
 		return sameCheck || sameCondition
 	}
 	return sameCheck && earlier.Reason == c.Reason

@@ -12,6 +12,7 @@ import (
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/decide/faults"
 	"github.com/fettle-dev/fettle/internal/decide/planner"
 	"github.com/fettle-dev/fettle/internal/nodewright"
 )
@@ -33,7 +34,7 @@ func Admitted(m *fettlev1alpha1.Maintenance) *fettlev1alpha1.PlannedWork {
 
 // Plan returns the entry that the node's HostWork must have for a Maintenance, or nil for none. written is true if the HostWork
 // has the entry of the current attempt. If it does not, an action that is known to have run is not sent again.
-func Plan(m *fettlev1alpha1.Maintenance, h Health, written bool) *fettlev1alpha1.PlannedWork {
+func Plan(m *fettlev1alpha1.Maintenance, h faults.Health, written bool) *fettlev1alpha1.PlannedWork {
 	a := running(m)
 	if a == nil || lacksTest(m) {
 		return nil
@@ -74,16 +75,16 @@ func Plan(m *fettlev1alpha1.Maintenance, h Health, written bool) *fettlev1alpha1
 }
 
 // asksForChecks reports whether the agent must run its checks again for an attempt whose action it has not performed.
-func asksForChecks(m *fettlev1alpha1.Maintenance, a *fettlev1alpha1.Attempt, h Health) bool {
+func asksForChecks(m *fettlev1alpha1.Maintenance, a *fettlev1alpha1.Attempt, h faults.Health) bool {
 	return attemptStateOf(a) == verifying && h.Agent != nil && !isStopping(m)
 }
 
 // hasRun reports whether the action of an attempt is known to have run.
-func hasRun(a *fettlev1alpha1.Attempt, h Health) bool {
+func hasRun(a *fettlev1alpha1.Attempt, h faults.Health) bool {
 	if attemptStateOf(a) == verifying {
 		return true
 	}
-	return a.Action == fettlev1alpha1.StepReboot && h.rebootedAfter(a)
+	return a.Action == fettlev1alpha1.StepReboot && rebootedAfter(h, a)
 }
 
 // NeedsAmendment reports whether the admission in the HostWork, which may be nil, must be replaced by the one from Plan. An outage

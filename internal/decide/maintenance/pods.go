@@ -10,6 +10,7 @@ import (
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/decide/eviction"
+	"github.com/fettle-dev/fettle/internal/decide/faults"
 	"github.com/fettle-dev/fettle/internal/decide/planner"
 	"github.com/fettle-dev/fettle/internal/text"
 )
@@ -30,14 +31,14 @@ const (
 )
 
 // Eviction returns which pods the drain of a Maintenance removes now.
-func Eviction(m *fettlev1alpha1.Maintenance, h Health, now time.Time) eviction.State {
-	e := eviction.State{Now: now, NodeDead: h.dead(now), Started: drainStart(m)}
+func Eviction(m *fettlev1alpha1.Maintenance, h faults.Health, now time.Time) eviction.State {
+	e := eviction.State{Now: now, NodeDead: h.IsDead(now), Started: drainStart(m)}
 	_, repairReboots := nextReboot(m)
 	stuckBefore := h.Unobserved.Ago(now, stuckAfter)
 	switch {
 	case rebootsAfterTimeout(m, drainClock(m, h, now)):
 		e.StuckBefore = now
-	case repairReboots, drainsForReboot(m) && h.notReadyBefore(stuckBefore): // nothing but the reboot can end the pods
+	case repairReboots, drainsForReboot(m) && h.NotReadyBefore(stuckBefore): // nothing but the reboot can end the pods
 		e.StuckBefore = stuckBefore
 	}
 	return e
@@ -60,7 +61,7 @@ func hasStartedDrain(m *fettlev1alpha1.Maintenance) bool {
 }
 
 // drainClock returns the part of the planner's input that decides when a drain times out.
-func drainClock(m *fettlev1alpha1.Maintenance, h Health, now time.Time) planner.DrainInput {
+func drainClock(m *fettlev1alpha1.Maintenance, h faults.Health, now time.Time) planner.DrainInput {
 	in := planner.DrainInput{Now: now, Unobserved: h.Unobserved, Admission: m.Status.Admission}
 	if d := m.Spec.DrainConfig; d != nil && d.Timeout != nil {
 		in.Timeout = d.Timeout.Duration
@@ -122,7 +123,7 @@ func hasLeft(m *fettlev1alpha1.Maintenance, reasons ...eviction.Reason) bool {
 
 // returnedUndrained reports whether a node reports again after its drain has left pods on it because it was dead.
 func (v *view) returnedUndrained() bool {
-	return hasLeft(v.m, eviction.Unconfirmed) && !v.Health.silent()
+	return hasLeft(v.m, eviction.Unconfirmed) && !v.Health.IsSilent()
 }
 
 // AwaitsProtectedPods reports whether a Maintenance waits for jobs before its drain. During the drain, it is a scheduler's

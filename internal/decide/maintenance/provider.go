@@ -10,6 +10,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/decide/faults"
 	"github.com/fettle-dev/fettle/internal/decide/hoststatus"
 	"github.com/fettle-dev/fettle/internal/decide/nodelabels"
 	"github.com/fettle-dev/fettle/internal/decide/nodemeta"
@@ -99,9 +100,9 @@ func (v *view) requestProvider(a *fettlev1alpha1.Attempt) {
 	}
 	fault := v.m.Spec.Reason
 	if t := v.m.Status.Trigger; t != nil {
-		fault = Describe(t) + text.Prefixed(" on ", strings.Join(t.Subjects, ", ")) + text.Prefixed(": ", t.Message)
+		fault = faults.Describe(t) + text.Prefixed(" on ", strings.Join(t.Subjects, ", ")) + text.Prefixed(": ", t.Message)
 	}
-	request := nodemeta.ProviderRequest{ProviderStep: *step, Maintenance: firstUID(v.m), Step: a.Step, Time: v.now, BootID: v.Health.bootID()}
+	request := nodemeta.ProviderRequest{ProviderStep: *step, Maintenance: firstUID(v.m), Step: a.Step, Time: v.now, BootID: bootID(v.Health)}
 	v.step.Label = request.Make(v.Health.Node, text.Truncate(text.Escape(fault), maxMessage))
 }
 
@@ -138,14 +139,14 @@ func (v *view) repeatsRequest(a *fettlev1alpha1.Attempt, r nodemeta.ProviderRequ
 	if fault == nil || r.Time.Before(&fault.Since) {
 		return false
 	}
-	return r.ProviderStep == *v.m.Spec.Steps[a.Step].Provider && r.BootID == v.Health.bootID()
+	return r.ProviderStep == *v.m.Spec.Steps[a.Step].Provider && r.BootID == bootID(v.Health)
 }
 
 // awaitProvider waits until the node is back from a reboot, or the provider has ended the request without one.
 func (v *view) awaitProvider(a *fettlev1alpha1.Attempt) bool {
 	step := v.m.Spec.Steps[a.Step].Provider
 	pending := nodemeta.HasOwnRequest(v.Health.Node, step.Label)
-	back := v.Health.ready() && v.Health.rebootedAfter(a)
+	back := v.Health.IsReady() && rebootedAfter(v.Health, a)
 	state, working := v.providerState(a, pending, back)
 	state = fmt.Sprintf("asked the provider with %s=%s; %s", step.Label, step.Value, state)
 	a.ProviderIdleTime = cmp.Or(a.ProviderIdleTime, &v.now)
@@ -174,7 +175,7 @@ func (v *view) awaitProvider(a *fettlev1alpha1.Attempt) bool {
 		message += "; waiting until " + graceEnds.UTC().Format(time.RFC3339) + " in case the provider still acts"
 		v.requeueAt(graceEnds)
 	}
-	if draining, _ := v.drain(a, v.Health.ready() && v.Foreign == ""); !draining {
+	if draining, _ := v.drain(a, v.Health.IsReady() && v.Foreign == ""); !draining {
 		v.waitFor(fettlev1alpha1.MaintenanceWorking, AwaitsProvider, message)
 	}
 	return v.timeOut(a, a.ActionTime.Time, state)
@@ -204,7 +205,7 @@ func (v *view) providerState(a *fettlev1alpha1.Attempt, pending, back bool) (sta
 		return v.Foreign, true
 	case back:
 		return "the node has rebooted, but still has the label", false
-	case !v.Health.ready() && !v.Health.notReadyBefore(a.LabelTime.Time):
+	case !v.Health.IsReady() && !v.Health.NotReadyBefore(a.LabelTime.Time):
 		return "the node is down", true
 	case pending:
 		return "the label is still set", true

@@ -19,7 +19,7 @@ func (v *view) startsRecheck() bool {
 	switch {
 	case ReleasePending(v.m):
 		return true
-	case v.Health.away(), v.Unreported:
+	case v.Health.IsUnreachable(), v.Unreported:
 		return false
 	case v.startsAutoRelease():
 		return true
@@ -29,14 +29,14 @@ func (v *view) startsRecheck() bool {
 		return false
 	}
 	if FailedWhileAway(v.m) && v.missedReturn(last) {
-		return !v.Health.agentPrecedesBoot(lastAttempt(&v.m.Status))
+		return !agentPrecedesBoot(v.Health, lastAttempt(&v.m.Status))
 	}
 	return v.faultHasEnded() || v.wasFalseAlarm()
 }
 
 // missedReturn reports whether no recheck has seen the node since it was away. A release can come too early for that.
 func (v *view) missedReturn(last *fettlev1alpha1.Attempt) bool {
-	return last == nil || last.NodeAway && v.Health.awaySince(last.EndTime.Time)
+	return last == nil || last.NodeAway && v.Health.WasUnreachableSince(last.EndTime.Time)
 }
 
 // FailedWhileAway reports whether the steps of a quarantined Maintenance failed while its node was away.
@@ -62,7 +62,7 @@ func (v *view) mildFaultMayEnd() bool {
 	if !FinishesJobs(v.m) || s.Reason == Relapse {
 		return false
 	}
-	return s.Trigger != nil && s.Trigger.BootID == v.Health.reportedBoot()
+	return s.Trigger != nil && s.Trigger.BootID == reportedBoot(v.Health)
 }
 
 func (v *view) looksHealthy() bool {
@@ -72,7 +72,7 @@ func (v *view) looksHealthy() bool {
 // recordFaultBoot stores the boot in which the node shows a fault that lets jobs finish.
 func (v *view) recordFaultBoot() {
 	if t := v.m.Status.Trigger; t != nil && FinishesJobs(v.m) && v.ownFault() != nil {
-		t.BootID = v.Health.reportedBoot()
+		t.BootID = reportedBoot(v.Health)
 	}
 }
 
@@ -203,7 +203,7 @@ func (v *view) startTest(a *fettlev1alpha1.Attempt) bool {
 	}
 	v.m.Status.Admission.Drained = true
 	a.ActionTime = &v.now
-	a.BootIDBefore = v.Health.bootID()
+	a.BootIDBefore = bootID(v.Health)
 	return true
 }
 

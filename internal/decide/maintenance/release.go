@@ -7,6 +7,7 @@ import (
 	"time"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/decide/faults"
 	"github.com/fettle-dev/fettle/internal/decide/parts"
 	"github.com/fettle-dev/fettle/internal/decide/planner"
 )
@@ -93,7 +94,7 @@ func (v *view) warningSoak() time.Duration {
 		return 0
 	}
 	warns := func(c fettlev1alpha1.HostCheck) bool {
-		return c.Check == fault.Check && c.Status == planner.CheckDegraded
+		return c.Check == fault.Check && c.Status == faults.CheckDegraded
 	}
 	if slices.ContainsFunc(v.Health.Checks, warns) {
 		return escalationTime
@@ -102,7 +103,7 @@ func (v *view) warningSoak() time.Duration {
 }
 
 // ownFault returns the present form of the fault for which the node was quarantined, or nil.
-func (v *view) ownFault() *Fault {
+func (v *view) ownFault() *faults.Match {
 	if r := RepairOfFault(v.m); r != nil {
 		return v.Health.Match(r.When)
 	}
@@ -126,7 +127,7 @@ func (v *view) faultRemains(in planner.VerifyInput) bool {
 		return slices.ContainsFunc(faulty, func(p fettlev1alpha1.Part) bool { return parts.IsNamed(p.HostDevice, subject) })
 	}
 	namesPart := func(c fettlev1alpha1.HostCheck) bool {
-		return c.Status != planner.CheckUnknown && slices.ContainsFunc(c.Subjects, isFaulty)
+		return c.Status != faults.CheckUnknown && slices.ContainsFunc(c.Subjects, isFaulty)
 	}
 	return in.LacksGPUs() || slices.ContainsFunc(v.Health.Checks, namesPart)
 }
@@ -137,10 +138,10 @@ func (v *view) cannotPass(a *fettlev1alpha1.Attempt, in planner.VerifyInput) boo
 	if !v.isServiced() || !v.hasFirstResults(a) {
 		return false
 	}
-	if v.ownFault().isDue(v.Now) || in.LacksGPUs() {
+	if v.ownFault().IsDue(v.Now) || in.LacksGPUs() {
 		return true
 	}
-	return in.Unfit() != "" && !v.Health.awaySince(v.Now.Add(-planner.GateTime(in.Gate)))
+	return in.Unfit() != "" && !v.Health.WasUnreachableSince(v.Now.Add(-planner.GateTime(in.Gate)))
 }
 
 // releaseReason returns why a quarantine ends whose node has passed its verification.

@@ -8,6 +8,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/decide/faults"
 	"github.com/fettle-dev/fettle/internal/decide/nodemeta"
 	"github.com/fettle-dev/fettle/internal/decide/planner"
 	"github.com/fettle-dev/fettle/internal/decide/record"
@@ -27,7 +28,7 @@ func Restore(m *fettlev1alpha1.Maintenance, node *corev1.Node, restoredAt, now t
 	restored := m.DeepCopy()
 	metav1.SetMetaDataAnnotation(&restored.ObjectMeta, fettlev1alpha1.RecordAnnotation, record.Encode(r))
 	restored.Status = *r.Status.DeepCopy()
-	v := &view{Input: Input{Health: Health{Node: node}}, m: restored, now: metav1.NewTime(now.Truncate(time.Second))}
+	v := &view{Input: Input{Health: faults.Health{Node: node}}, m: restored, now: metav1.NewTime(now.Truncate(time.Second))}
 	wait = restoredAt.Add(nodeRestoreTime).Sub(now)
 	switch {
 	case isOver(restored):
@@ -154,7 +155,7 @@ func (v *view) resume() {
 		return
 	}
 	cordoned := nodemeta.CordonedFor(v.Health.Node, v.m.Name)
-	unchanged := !Acted(v.m) && s.BootID == v.Health.bootID()
+	unchanged := !Acted(v.m) && s.BootID == bootID(v.Health)
 	if unchanged && !cordoned { // the guards decide again
 		v.returnToWaiting()
 		return
@@ -199,7 +200,7 @@ func (v *view) catchUp() {
 			before = cmp.Or(earlier.BootIDAfter, before)
 		}
 	}
-	if isOtherBoot(before, v.Health.bootID()) {
+	if isOtherBoot(before, bootID(v.Health)) {
 		a.BootIDBefore = before
 		a.ActionTime = &v.now
 		a.VerifyTime = &v.now

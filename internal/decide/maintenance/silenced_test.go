@@ -9,6 +9,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/decide/faults"
 )
 
 func TestSilenceEndsAQuarantine(t *testing.T) {
@@ -67,7 +68,7 @@ func TestSilenceEndsTheFaultOfANodeThatCannotReport(t *testing.T) {
 	trigger := &fettlev1alpha1.Trigger{Check: gpuFault.Check, Reason: gpuFault.Reason}
 	for reason, want := range map[string]faultState{gpuFault.Reason: faultGone, fanFault.Reason: faultPresent} {
 		host := &fettlev1alpha1.Host{Spec: fettlev1alpha1.HostSpec{Silences: []fettlev1alpha1.SilencedFault{{Reason: reason}}}}
-		if got := (Health{Node: &corev1.Node{}, Host: host}).faultState(nil, trigger); got != want {
+		if got := stateOfFault((faults.Health{Node: &corev1.Node{}, Host: host}), nil, trigger); got != want {
 			t.Errorf("with a silence for %s: got state %d, want %d", reason, got, want)
 		}
 	}

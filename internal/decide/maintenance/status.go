@@ -59,13 +59,13 @@ func (v *view) recordResult(a *fettlev1alpha1.Attempt, result, message string) {
 		return
 	}
 	if a.ActionTime != nil {
-		a.BootIDAfter = v.Health.bootID()
+		a.BootIDAfter = bootID(v.Health)
 	}
 	switch result {
 	case fettlev1alpha1.AttemptTimedOut, fettlev1alpha1.AttemptNotVerified:
-		a.NodeAway = v.Health.awaySince(v.Now.Add(-firstResultsTime)) || v.Health.agentPrecedesBoot(a)
+		a.NodeAway = v.Health.WasUnreachableSince(v.Now.Add(-firstResultsTime)) || agentPrecedesBoot(v.Health, a)
 	case fettlev1alpha1.AttemptFailed:
-		a.NodeAway = v.Health.away()
+		a.NodeAway = v.Health.IsUnreachable()
 	}
 }
 

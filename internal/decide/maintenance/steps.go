@@ -6,6 +6,7 @@ import (
 	"time"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/decide/faults"
 )
 
 // stepKind describes an action.
@@ -43,9 +44,9 @@ func endsPods(action fettlev1alpha1.StepAction) bool {
 
 // drains reports whether an action needs the node drained now. A silent node cannot stop its pods, which must not delay its
 // power cycle or its replacement.
-func drains(action fettlev1alpha1.StepAction, h Health) bool {
+func drains(action fettlev1alpha1.StepAction, h faults.Health) bool {
 	worksOnDeadNode := action == fettlev1alpha1.StepExternal || stepKinds[action].replaces
-	if worksOnDeadNode && h.silent() {
+	if worksOnDeadNode && h.IsSilent() {
 		return false
 	}
 	return stepKinds[action].cordons

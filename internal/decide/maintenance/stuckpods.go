@@ -8,6 +8,7 @@ import (
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/decide/eviction"
+	"github.com/fettle-dev/fettle/internal/decide/faults"
 	"github.com/fettle-dev/fettle/internal/decide/planner"
 )
 
@@ -68,7 +69,7 @@ func (v *view) blockedByStuckPods(a *fettlev1alpha1.Attempt) bool {
 	}
 	left := apimeta.FindStatusCondition(v.m.Status.Conditions, PodsLeft)
 	hasEndedPods := func(earlier fettlev1alpha1.Attempt) bool {
-		return v.Health.rebootedAfter(&earlier) && !earlier.ActionTime.Before(&left.LastTransitionTime)
+		return rebootedAfter(v.Health, &earlier) && !earlier.ActionTime.Before(&left.LastTransitionTime)
 	}
 	return !slices.ContainsFunc(v.m.Status.Attempts, hasEndedPods)
 }
@@ -85,7 +86,7 @@ func (v *view) skipToReboot() bool {
 
 // PassesStuckPodsAt returns when a waiting Maintenance stops waiting for pods whose grace period ends at the given time, and
 // whether it ever does. graceEnds is zero for pods that are not terminating.
-func PassesStuckPodsAt(m *fettlev1alpha1.Maintenance, h Health, graceEnds time.Time) (_ time.Time, passes bool) {
+func PassesStuckPodsAt(m *fettlev1alpha1.Maintenance, h faults.Health, graceEnds time.Time) (_ time.Time, passes bool) {
 	_, reboots := rebootFrom(m, firstStep(m))
 	repairReboots := isRepair(m) && reboots
 	return h.Unobserved.Deadline(graceEnds, stuckAfter+time.Second), repairReboots && !graceEnds.IsZero()

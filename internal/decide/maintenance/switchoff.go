@@ -10,6 +10,7 @@ import (
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/decide/eviction"
+	"github.com/fettle-dev/fettle/internal/decide/faults"
 	"github.com/fettle-dev/fettle/internal/decide/planner"
 	"github.com/fettle-dev/fettle/internal/text"
 )
@@ -41,7 +42,7 @@ func (v *view) switchOff() (_ metav1.ConditionStatus, reason, message string) {
 	pods := eviction.Progress{Remaining: slices.Concat(v.Pods.Remaining, v.Pods.Left)}
 	pods.Sort()
 	switch {
-	case !pods.Drained() && v.Health.dead(v.Now):
+	case !pods.Drained() && v.Health.IsDead(v.Now):
 		return metav1.ConditionUnknown, PodsUnknown, unknown + pods.Fill(maxPodsLeft)
 	case !pods.Drained():
 		return metav1.ConditionFalse, PodsRemain, unsafe + pods.Fill(maxPodsLeft)
@@ -85,8 +86,8 @@ func hasPods(m *fettlev1alpha1.Maintenance) bool {
 // DescribeQuarantine returns the message of the Node's condition.
 func DescribeQuarantine(m *fettlev1alpha1.Maintenance) string {
 	var all []string
-	if fault := FaultOf(m); fault != nil && !strings.Contains(m.Status.Message, Describe(fault)) {
-		all = append(all, Describe(fault))
+	if fault := FaultOf(m); fault != nil && !strings.Contains(m.Status.Message, faults.Describe(fault)) {
+		all = append(all, faults.Describe(fault))
 	}
 	all = append(all, strings.TrimSuffix(m.Status.Message, releaseHint(m)))
 	if c := apimeta.FindStatusCondition(m.Status.Conditions, fettlev1alpha1.MaintenanceSafeToSwitchOff); c != nil {

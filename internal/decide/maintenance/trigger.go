@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/decide/faults"
 )
 
 // fault reads the fault of a repair again. A Maintenance without one has faultGone.
@@ -20,7 +21,7 @@ func (v *view) fault() faultState {
 			h.Checks = append(h.Checks, c.HostCheck())
 		}
 	}
-	return h.faultState(r.When, v.m.Status.Trigger)
+	return stateOfFault(h, r.When, v.m.Status.Trigger)
 }
 
 // hasHealed reports whether the Maintenance is a repair whose fault is gone.
@@ -48,4 +49,40 @@ func triggerOf(m *fettlev1alpha1.Maintenance) fettlev1alpha1.Trigger {
 // isTriggeredBy reports whether the fault as last seen is from a check.
 func isTriggeredBy(m *fettlev1alpha1.Maintenance, check string) bool {
 	return m.Status.Trigger != nil && m.Status.Trigger.Check == check
+}
+
+// faultState is the present state of the fault of a repair.
+type faultState uint8
+
+const (
+	// faultPresent includes a fault whose reporter has fallen silent.
+	faultPresent faultState = iota
+	// faultUnclear means that the check no longer matches, but has no result or is fatal for another reason.
+	faultUnclear
+	faultGone
+)
+
+// stateOfFault reads the fault of a repair again. trigger is the fault as last seen, or nil.
+func stateOfFault(h faults.Health, when []fettlev1alpha1.FaultMatch, trigger *fettlev1alpha1.Trigger) faultState {
+	switch {
+	case h.Match(when) != nil:
+		return faultPresent
+	case trigger == nil:
+		return faultGone
+	case trigger.Condition != "":
+		// A node that passes from Unknown to False, as in a reboot, has not recovered.
+		if c := h.Condition(trigger.Condition); c != nil && faults.Unhealthy(trigger.Condition, c.Status) {
+			return faultPresent
+		}
+		return faultGone
+	case !h.Reporting && wouldSilence(h, trigger):
+		return faultGone
+	case !h.Reporting:
+		return faultPresent
+	case slices.ContainsFunc(h.Checks, func(c fettlev1alpha1.HostCheck) bool {
+		return c.Check == trigger.Check && c.Status != faults.CheckDegraded
+	}):
+		return faultUnclear
+	}
+	return faultGone
 }

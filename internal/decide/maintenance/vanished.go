@@ -9,8 +9,8 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/decide/faults"
 	"github.com/fettle-dev/fettle/internal/decide/nodemeta"
-	"github.com/fettle-dev/fettle/internal/decide/planner"
 )
 
 // finishWithoutNode ends a Maintenance whose Node does not exist. Managed clusters delete broken nodes, so a deletion after an
@@ -93,7 +93,7 @@ func (v *view) recordRemovalNotice() (due time.Time) {
 // isOtherFault reports whether a check is fatal and is not the one that the current step has yet to repair.
 func (v *view) isOtherFault(c fettlev1alpha1.HostCheck) bool {
 	expected := isTriggeredBy(v.m, c.Check) && v.m.Status.Phase != fettlev1alpha1.MaintenanceVerifying
-	return c.Status == planner.CheckFatal && !expected
+	return c.Status == faults.CheckFatal && !expected
 }
 
 // DeletedInQuarantine reports whether a quarantine has ended because its Node was deleted. A drain that timed out is no failure, so

@@ -72,7 +72,7 @@ func (v *view) mayStillPass(a *fettlev1alpha1.Attempt, kind verification, in pla
 // rebootHasFailed reports whether more time would not cure a repair's node: after its reboot it lacks GPUs, or its hardware has had
 // the fault again for as long as the rule waits. Drivers and services may need the whole timeout.
 func (v *view) rebootHasFailed(a *fettlev1alpha1.Attempt, in planner.VerifyInput) bool {
-	repairHasRebooted := IsUrgentRepair(v.m) && v.Health.rebootedAfter(a)
+	repairHasRebooted := IsUrgentRepair(v.m) && rebootedAfter(v.Health, a)
 	if !repairHasRebooted || v.Unreported {
 		return false
 	}
@@ -100,7 +100,7 @@ func (v *view) hardwareFaultIsBack(a *fettlev1alpha1.Attempt, in planner.VerifyI
 	switch {
 	case fault == nil, fault.Trigger.Check == "":
 		return false
-	case fault.isDue(v.Now):
+	case fault.IsDue(v.Now):
 		return true
 	}
 	return builtin.Reason(fault.Trigger.Reason).Shortage && in.LacksGPUs()
@@ -109,7 +109,7 @@ func (v *view) hardwareFaultIsBack(a *fettlev1alpha1.Attempt, in planner.VerifyI
 // hasFirstResults reports whether the node has been back for long enough to report the results of its checks after an attempt.
 func (v *view) hasFirstResults(a *fettlev1alpha1.Attempt) bool {
 	settled := v.Now.Add(-firstResultsTime)
-	return !a.VerifyTime.After(settled) && !v.Health.awaySince(settled) && !v.awaitsChecks()
+	return !a.VerifyTime.After(settled) && !v.Health.WasUnreachableSince(settled) && !v.awaitsChecks()
 }
 
 // testFollows reports whether the active test must run after an attempt.
@@ -195,3 +195,6 @@ func (v *view) hostLags() bool {
 	lag := v.Now.Sub(cmp.Or(v.Recovered, v.Now))
 	return !stillFails && lag < maxHostLag
 }
+
+// firstResultsTime is how long a node may need after its return to report on its work and its checks.
+const firstResultsTime = time.Minute

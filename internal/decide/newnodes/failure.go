@@ -10,12 +10,12 @@ import (
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/decide/capacity"
+	"github.com/fettle-dev/fettle/internal/decide/faults"
 	"github.com/fettle-dev/fettle/internal/decide/hoststatus"
 	"github.com/fettle-dev/fettle/internal/decide/nodemeta"
 	"github.com/fettle-dev/fettle/internal/decide/observed"
 	"github.com/fettle-dev/fettle/internal/decide/planner"
 	"github.com/fettle-dev/fettle/internal/decide/taints"
-	"github.com/fettle-dev/fettle/internal/decide/view"
 	"github.com/fettle-dev/fettle/internal/reasons/builtin"
 )
 
@@ -179,9 +179,9 @@ func (s Startup) faultOf(c corev1.NodeCondition) string {
 	if capacity.HasFaultReason(&c) && !s.mayBeInstalling(c.Reason) {
 		return c.Reason
 	}
-	for _, check := range view.Health(s.Node, s.Host).Checks {
+	for _, check := range faults.Of(s.Node, s.Host).Checks {
 		feeds := c.Type != "" && check.Condition == string(c.Type) || c.Type == fettlev1alpha1.ConditionHealthy
-		if feeds && check.Status == planner.CheckFatal && !s.mayBeInstalling(check.Reason) {
+		if feeds && check.Status == faults.CheckFatal && !s.mayBeInstalling(check.Reason) {
 			return check.Reason
 		}
 	}
@@ -197,5 +197,5 @@ func (s Startup) mayBeInstalling(reason string) bool {
 	if !s.knowsRollouts() {
 		inProgress = s.Node.Labels[nodewrightv1alpha1.StatusLabel] == string(nodewrightv1alpha1.StatusInProgress)
 	}
-	return inProgress || view.ForeignSign(s.Node) != "" || builtin.Reason(reason).DriverPending()
+	return inProgress || nodemeta.ForeignSign(s.Node) != "" || builtin.Reason(reason).DriverPending()
 }

@@ -1,6 +1,7 @@
 package nodemeta
 
 import (
+	"fmt"
 	"slices"
 	"strconv"
 	"time"
@@ -167,4 +168,42 @@ func (s *Sign) find(node *corev1.Node) (value string, found bool) {
 
 func (s *Sign) counts(value string) bool {
 	return (s.only == "" || value == s.only) && !slices.Contains(s.idle, value)
+}
+
+// ForeignSign describes what shows that another controller works on a node or removes it, or returns "".
+func ForeignSign(node *corev1.Node) string {
+	work, _ := ForeignSigns(node)
+	return work
+}
+
+// ForeignSigns returns the result of ForeignSign, or else describes a notice of another controller.
+func ForeignSigns(node *corev1.Node) (work, notice string) {
+	if node.DeletionTimestamp != nil {
+		return "the node is being deleted; if that is stuck, check its finalizers", ""
+	}
+	sign, value := FirstSign(node)
+	if sign == nil {
+		return "", ""
+	}
+	description := sign.Work
+	if value != "" {
+		description += " (" + value + ")"
+	}
+	description += "; if that is stuck, run: kubectl " + removeCommand(sign, node.Name)
+	if sign.Notice {
+		return "", description
+	}
+	return description, ""
+}
+
+// removeCommand returns the arguments of kubectl that remove a sign.
+func removeCommand(sign *Sign, node string) string {
+	if sign.Field == InConditions {
+		return fmt.Sprintf(`patch node %s --subresource=status -p '{"status":{"conditions":[{"type":%q,"status":"False"}]}}'`, node, sign.Key)
+	}
+	if sign.Healthy != "" {
+		return fmt.Sprintf("label node %s --overwrite %s=%s", node, sign.Key, sign.Healthy)
+	}
+	verbs := map[Field]string{InTaints: "taint", InLabels: "label", InAnnotations: "annotate"}
+	return fmt.Sprintf("%s node %s %s-", verbs[sign.Field], node, sign.Key)
 }

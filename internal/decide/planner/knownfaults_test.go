@@ -7,6 +7,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/decide/faults"
 )
 
 func TestKnownFaultsAtAReturn(t *testing.T) {
@@ -16,14 +17,14 @@ func TestKnownFaultsAtAReturn(t *testing.T) {
 		want   []fettlev1alpha1.KnownFault
 	}{
 		"a fatal fault that the work has ended": {
-			before: fettlev1alpha1.FailingCheck{Check: "gpu", Status: CheckFatal, Reason: "DriverNotLoaded"},
+			before: fettlev1alpha1.FailingCheck{Check: "gpu", Status: faults.CheckFatal, Reason: "DriverNotLoaded"},
 			want:   []fettlev1alpha1.KnownFault{{Check: "gpu", Reason: "DriverNotLoaded"}},
 		},
-		"a check that had no result before": {before: fettlev1alpha1.FailingCheck{Check: "gpu", Status: CheckUnknown, Reason: "Pending"}},
-		"a reason for information":          {before: fettlev1alpha1.FailingCheck{Check: "updates", Status: CheckDegraded, Reason: "RebootRequired"}},
+		"a check that had no result before": {before: fettlev1alpha1.FailingCheck{Check: "gpu", Status: faults.CheckUnknown, Reason: "Pending"}},
+		"a reason for information":          {before: fettlev1alpha1.FailingCheck{Check: "updates", Status: faults.CheckDegraded, Reason: "RebootRequired"}},
 		"a check that still has no result": {
-			before: fettlev1alpha1.FailingCheck{Check: "gpu", Status: CheckUnknown, Reason: "Pending"},
-			after:  []fettlev1alpha1.HostCheck{{Check: "gpu", Status: CheckUnknown, Reason: "Pending"}, {Check: "updates", Status: CheckDegraded, Reason: "RebootRequired"}},
+			before: fettlev1alpha1.FailingCheck{Check: "gpu", Status: faults.CheckUnknown, Reason: "Pending"},
+			after:  []fettlev1alpha1.HostCheck{{Check: "gpu", Status: faults.CheckUnknown, Reason: "Pending"}, {Check: "updates", Status: faults.CheckDegraded, Reason: "RebootRequired"}},
 			want:   []fettlev1alpha1.KnownFault{{Check: "gpu"}},
 		},
 	} {

@@ -10,6 +10,7 @@ import (
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/decide/faults"
 	"github.com/fettle-dev/fettle/internal/decide/observed"
 )
 
@@ -217,7 +218,7 @@ func (v *VerifyInput) expected() []expectation {
 	for _, kind := range v.Gate.Conditions {
 		known := slices.ContainsFunc(all, func(e expectation) bool { return e.conditionType == kind })
 		_, exists := conditionOf(v.Node, kind)
-		mustBeHealthy := mustExist(kind) || exists && HealthyStatus(kind) != ""
+		mustBeHealthy := faults.MustExist(kind) || exists && faults.HealthyStatus(kind) != ""
 		if !known && mustBeHealthy && !slices.Contains(v.Gate.Ignore, kind) {
 			all = append(all, expectation{conditionType: kind})
 		}
@@ -259,8 +260,8 @@ func (e expectation) unmet(now corev1.NodeCondition, is bool) string {
 	before := e.before
 	switch {
 	case before == "":
-		before = string(HealthyStatus(e.conditionType))
-	case HealthyStatus(e.conditionType) != "":
+		before = string(faults.HealthyStatus(e.conditionType))
+	case faults.HealthyStatus(e.conditionType) != "":
 	case before == string(corev1.ConditionUnknown):
 		return ""
 	default: // the healthy status of this type is not known

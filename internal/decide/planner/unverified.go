@@ -13,6 +13,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/decide/faults"
 	"github.com/fettle-dev/fettle/internal/decide/hoststatus"
 	"github.com/fettle-dev/fettle/internal/reasons/builtin"
 )
@@ -111,7 +112,7 @@ func BrokeSince(a *fettlev1alpha1.Admission, host *fettlev1alpha1.Host) bool {
 	before := HostBefore(a)
 	return before != nil && host != nil && slices.ContainsFunc(hoststatus.Checks(host), func(c fettlev1alpha1.HostCheck) bool {
 		known := slices.ContainsFunc(before.Failing, func(b fettlev1alpha1.FailingCheck) bool { return b.Check == c.Check && b.Reason == c.Reason })
-		return !known && builtin.ClassOf(c).OfHardware() && (c.Status == CheckFatal || builtin.Reason(c.Reason).Shortage)
+		return !known && builtin.ClassOf(c).OfHardware() && (c.Status == faults.CheckFatal || builtin.Reason(c.Reason).Shortage)
 	})
 }
 

@@ -8,7 +8,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
-	"github.com/fettle-dev/fettle/internal/decide/planner"
+	"github.com/fettle-dev/fettle/internal/decide/faults"
 	"github.com/fettle-dev/fettle/internal/reasons"
 	"github.com/fettle-dev/fettle/internal/reasons/builtin"
 )
@@ -24,7 +24,7 @@ type vocabulary struct {
 var builtinNames = sync.OnceValue(func() *vocabulary {
 	v := &vocabulary{kinds: map[string]builtin.Kind{}, conditions: append([]string{
 		fettlev1alpha1.ConditionGPUHardwareHealthy, fettlev1alpha1.ConditionNoServiceNeeded, string(corev1.NodeReady),
-	}, planner.ProblemConditions...)}
+	}, faults.ProblemConditions...)}
 	for _, kind := range builtin.Kinds() {
 		v.reasons = append(v.reasons, kind.Reasons...)
 		if condition := cmp.Or(kind.Condition, fettlev1alpha1.ConditionHealthy); !slices.Contains(v.conditions, condition) {

@@ -4,8 +4,7 @@ import (
 	"slices"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
-	"github.com/fettle-dev/fettle/internal/decide/harm"
-	"github.com/fettle-dev/fettle/internal/decide/maintenance"
+	"github.com/fettle-dev/fettle/internal/decide/faults"
 	"github.com/fettle-dev/fettle/internal/reasons/builtin"
 )
 
@@ -17,20 +16,20 @@ type claim struct {
 }
 
 // addClaims must follow addOccurrences for the same faults.
-func (e *evaluation) addClaims(n *Node, rule int, faults []maintenance.Fault) {
-	for i := range faults {
-		if e.rule(rule).WhenIdle || !isOfHardware(n, &faults[i]) {
+func (e *evaluation) addClaims(n *Node, rule int, found []faults.Match) {
+	for i := range found {
+		if e.rule(rule).WhenIdle || !isOfHardware(n, &found[i]) {
 			continue
 		}
 		c := claim{rule, &occurrence{}}
-		if known := e.occurrences[harm.FaultOf(&faults[i].Trigger)]; len(known) > 0 && known[len(known)-1].node == n {
+		if known := e.occurrences[faults.OfTrigger(&found[i].Trigger)]; len(known) > 0 && known[len(known)-1].node == n {
 			c.fault = known[len(known)-1]
 		}
 		e.claims[n.Node.Name] = append(e.claims[n.Node.Name], c)
 	}
 }
 
-func isOfHardware(n *Node, fault *maintenance.Fault) bool {
+func isOfHardware(n *Node, fault *faults.Match) bool {
 	return slices.ContainsFunc(n.Checks, func(c fettlev1alpha1.HostCheck) bool {
 		return builtin.ClassOf(c).OfHardware() && standsFor(fault, c.Check)
 	})

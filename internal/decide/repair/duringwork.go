@@ -6,6 +6,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/decide/faults"
 	"github.com/fettle-dev/fettle/internal/decide/maintenance"
 	"github.com/fettle-dev/fettle/internal/decide/nodemeta"
 	"github.com/fettle-dev/fettle/internal/decide/parts"
@@ -14,7 +15,7 @@ import (
 // matchDuringWork returns the faults of a rule on a node that other work has. Work causes many faults, so only a rule that
 // calls for a quarantine matches: the work's reboot would erase its fault. One with finishJobs does not, because a reboot makes
 // links flap, and a fault that outlasts the work is found then.
-func (e *evaluation) matchDuringWork(n *Node, rule int) []maintenance.Fault {
+func (e *evaluation) matchDuringWork(n *Node, rule int) []faults.Match {
 	rules := e.policy.Spec.Rules
 	if !onlyQuarantines(&rules[rule]) || rules[rule].FinishJobs || e.needsRelease(n) {
 		return nil

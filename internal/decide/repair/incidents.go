@@ -10,7 +10,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/sets"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
-	"github.com/fettle-dev/fettle/internal/decide/harm"
+	"github.com/fettle-dev/fettle/internal/decide/faults"
 	"github.com/fettle-dev/fettle/internal/decide/maintenance"
 	"github.com/fettle-dev/fettle/internal/decide/planner"
 	"github.com/fettle-dev/fettle/internal/decide/record"
@@ -19,7 +19,7 @@ import (
 
 // incident is a fault that has begun on several nodes at once. One node is tried, and the others follow only if that has cured it.
 type incident struct {
-	harm.Onset
+	faults.Onset
 	members []*occurrence
 	// rack is set if the incident is that of a rack. After a cure, its nodes follow at once, because they work only together.
 	rack   string
@@ -63,9 +63,9 @@ func (in *incident) explainsRelapse(now time.Time, probation time.Duration) bool
 }
 
 // hasMovedOn reports whether an incident has had repairs on more than its first few nodes.
-func (e *evaluation) hasMovedOn(in harm.Onset) bool {
+func (e *evaluation) hasMovedOn(in faults.Onset) bool {
 	if e.nodesOfIncident == nil {
-		e.nodesOfIncident = map[harm.Onset]sets.Set[string]{}
+		e.nodesOfIncident = map[faults.Onset]sets.Set[string]{}
 		for _, m := range e.owned {
 			mark := IncidentOf(m)
 			if e.nodesOfIncident[mark] == nil {
@@ -96,7 +96,7 @@ func (in *incident) wait() planner.Wait {
 
 // detectIncidents finds the incidents of a fault since the last resume. Their repairs are marked with the incident's beginning, because
 // a reboot gives the fault a new one.
-func (e *evaluation) detectIncidents(fault harm.Fault) {
+func (e *evaluation) detectIncidents(fault faults.Fault) {
 	all := slices.DeleteFunc(slices.Clone(e.occurrences[fault]), func(o *occurrence) bool {
 		wasTakenOut := !o.hasEnded() && !e.counts(o)
 		return wasTakenOut || !e.isAfterResume(o.Since)
@@ -128,7 +128,7 @@ func (e *evaluation) detectIncidents(fault harm.Fault) {
 		}
 		byRack := e.splitByRack(members[since])
 		for _, rack := range slices.Sorted(maps.Keys(byRack)) {
-			in := &incident{Onset: harm.Onset{Fault: fault, Since: since}, members: byRack[rack], rack: rack}
+			in := &incident{Onset: faults.Onset{Fault: fault, Since: since}, members: byRack[rack], rack: rack}
 			e.evaluateTrial(in)
 			e.incidents = append(e.incidents, in)
 		}
@@ -136,7 +136,7 @@ func (e *evaluation) detectIncidents(fault harm.Fault) {
 }
 
 // withoutFalseAlarms removes the occurrences that a silence has ended, and returns the beginnings of their incidents.
-func (e *evaluation) withoutFalseAlarms(fault harm.Fault, all []*occurrence) (_ []*occurrence, incidents map[time.Time]bool) {
+func (e *evaluation) withoutFalseAlarms(fault faults.Fault, all []*occurrence) (_ []*occurrence, incidents map[time.Time]bool) {
 	wasInIncident := func(o *occurrence) bool { return o.hasEnded() && maintenance.HasSharedCause(o.repair) }
 	if !slices.ContainsFunc(all, wasInIncident) {
 		return all, nil
@@ -167,8 +167,8 @@ func (e *evaluation) unmark(members []*occurrence) {
 }
 
 // IncidentOf returns the incident that a repair is marked with, or the zero value.
-func IncidentOf(m *fettlev1alpha1.Maintenance) harm.Onset {
-	mark, _ := decode[harm.Onset](m, fettlev1alpha1.SharedCauseAnnotation)
+func IncidentOf(m *fettlev1alpha1.Maintenance) faults.Onset {
+	mark, _ := decode[faults.Onset](m, fettlev1alpha1.SharedCauseAnnotation)
 	return mark
 }
 
@@ -193,11 +193,11 @@ func (e *evaluation) knownIncident(o *occurrence) (began time.Time) {
 }
 
 // markedIncident returns the beginning of the incident of a fault that a repair of the policy is marked with. A resume ends the mark.
-func (e *evaluation) markedIncident(m *fettlev1alpha1.Maintenance, fault harm.Fault) (began time.Time, found bool) {
+func (e *evaluation) markedIncident(m *fettlev1alpha1.Maintenance, fault faults.Fault) (began time.Time, found bool) {
 	if !e.owns(m) {
 		return time.Time{}, false
 	}
-	mark, found := decode[harm.Onset](m, fettlev1alpha1.SharedCauseAnnotation)
+	mark, found := decode[faults.Onset](m, fettlev1alpha1.SharedCauseAnnotation)
 	return mark.Since.UTC(), found && mark.Fault == fault && e.isAfterResume(mark.Since)
 }
 

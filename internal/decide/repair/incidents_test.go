@@ -5,7 +5,7 @@ import (
 	"time"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
-	"github.com/fettle-dev/fettle/internal/decide/harm"
+	"github.com/fettle-dev/fettle/internal/decide/faults"
 )
 
 func TestWhatIsAnIncident(t *testing.T) {
@@ -63,7 +63,7 @@ func TestIncidentExplainsRelapse(t *testing.T) {
 	const probation = 24 * time.Hour
 	began := time.Date(2027, 1, 4, 0, 0, 0, 0, time.UTC)
 	on := func(nodes ...string) *incident {
-		in := &incident{Onset: harm.Onset{Since: began}}
+		in := &incident{Onset: faults.Onset{Since: began}}
 		for _, name := range nodes {
 			in.members = append(in.members, &occurrence{name: name})
 		}
@@ -88,10 +88,10 @@ func TestIncidentExplainsRelapse(t *testing.T) {
 func TestLeastRestrictedFaultLimitsARule(t *testing.T) {
 	// The names sort against the restrictions, so that the tie-break by name cannot pass the test.
 	ordered := []*occurrence{
-		alone:      {Onset: harm.Onset{Fault: harm.Fault{Reason: "d"}}},
-		inIncident: {Onset: harm.Onset{Fault: harm.Fault{Reason: "c"}}, incident: &incident{}},
-		inStorm:    {Onset: harm.Onset{Fault: harm.Fault{Reason: "b"}}, incident: &incident{}, storm: &storm{}},
-		spared:     {Onset: harm.Onset{Fault: harm.Fault{Reason: "a"}}, storm: &storm{}, spared: true},
+		alone:      {Onset: faults.Onset{Fault: faults.Fault{Reason: "d"}}},
+		inIncident: {Onset: faults.Onset{Fault: faults.Fault{Reason: "c"}}, incident: &incident{}},
+		inStorm:    {Onset: faults.Onset{Fault: faults.Fault{Reason: "b"}}, incident: &incident{}, storm: &storm{}},
+		spared:     {Onset: faults.Onset{Fault: faults.Fault{Reason: "a"}}, storm: &storm{}, spared: true},
 	}
 	for _, want := range []restriction{alone, inIncident, inStorm, spared} {
 		r := Result{matched: map[ruleOnNode][]*occurrence{{0, "node"}: ordered[want:]}}

@@ -8,6 +8,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/decide/faults"
 	"github.com/fettle-dev/fettle/internal/decide/harm"
 	"github.com/fettle-dev/fettle/internal/decide/maintenance"
 	"github.com/fettle-dev/fettle/internal/decide/record"
@@ -46,7 +47,7 @@ type excuses map[excuse]int
 
 type excuse struct {
 	cause cause
-	fault harm.Fault
+	fault faults.Fault
 }
 
 // add changes the count for the late fault of a Maintenance, if that is excused.
@@ -95,7 +96,7 @@ func (f Fleet) causeLike(m *fettlev1alpha1.Maintenance, excused excuses) harm.Ca
 			return !endedBefore && SameCause(m, other) && maintenance.Acted(other)
 		})
 	}
-	return harm.Cause{Touched: touched, Excused: func(fault harm.Fault) int { return excused[excuse{causeOf(m), fault}] }}
+	return harm.Cause{Touched: touched, Excused: func(fault faults.Fault) int { return excused[excuse{causeOf(m), fault}] }}
 }
 
 // returnTime returns when a node returned to service after the actions of a Maintenance, or zero.

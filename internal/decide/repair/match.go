@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/decide/faults"
 	"github.com/fettle-dev/fettle/internal/decide/maintenance"
 	"github.com/fettle-dev/fettle/internal/decide/taints"
 )
@@ -44,12 +45,12 @@ func (e *evaluation) match() (faulty []faultyNode) {
 // matchNode counts and indexes the faults of a node. The result has no faults if all of them are in repair.
 func (e *evaluation) matchNode(n *Node) faultyNode {
 	rules := e.policy.Spec.Rules
-	var faults, duringWork []*maintenance.Fault
+	var matches, duringWork []*faults.Match
 	free := false
 	for r := range rules {
 		busy := e.busyWith(n, &rules[r])
-		var found []maintenance.Fault
-		into := &faults
+		var found []faults.Match
+		into := &matches
 		if n.InRollout || e.isOtherWork(busy, &rules[r]) {
 			found = e.matchDuringWork(n, r)
 			into = &duringWork
@@ -64,20 +65,20 @@ func (e *evaluation) matchNode(n *Node) faultyNode {
 		}
 		e.addClaims(n, r, found)
 		if *into == nil {
-			*into = make([]*maintenance.Fault, len(rules))
+			*into = make([]*faults.Match, len(rules))
 		}
 		(*into)[r] = &found[0]
 		e.Status.Rules[r].Matching++
 		free = free || busy == nil
 	}
-	if faults != nil || duringWork != nil {
+	if matches != nil || duringWork != nil {
 		e.Status.Matching++
 	}
 	switch {
 	case duringWork != nil:
 		return faultyNode{n, duringWork, e.mayEraseFault(n)}
 	case free:
-		return faultyNode{n, faults, false}
+		return faultyNode{n, matches, false}
 	}
 	return faultyNode{}
 }
@@ -91,7 +92,7 @@ func (e *evaluation) isOtherWork(busy *fettlev1alpha1.Maintenance, rule *fettlev
 }
 
 // matchBesideService returns the faults of a rule, apart from one whose jobs the repair of another rule lets finish.
-func (e *evaluation) matchBesideService(n *Node, rule *fettlev1alpha1.RepairRule) []maintenance.Fault {
+func (e *evaluation) matchBesideService(n *Node, rule *fettlev1alpha1.RepairRule) []faults.Match {
 	if rule.FinishJobs {
 		return n.Matches(rule.When)
 	}

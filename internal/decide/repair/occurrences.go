@@ -6,7 +6,7 @@ import (
 	"time"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
-	"github.com/fettle-dev/fettle/internal/decide/harm"
+	"github.com/fettle-dev/fettle/internal/decide/faults"
 	"github.com/fettle-dev/fettle/internal/decide/maintenance"
 	"github.com/fettle-dev/fettle/internal/reasons"
 	"github.com/fettle-dev/fettle/internal/reasons/builtin"
@@ -14,7 +14,7 @@ import (
 
 // occurrence is one fault on one node. Storms and incidents consist of them.
 type occurrence struct {
-	harm.Onset
+	faults.Onset
 	name string
 	// node is nil if the occurrence has ended.
 	node *Node
@@ -75,7 +75,7 @@ type ruleOnNode struct {
 
 // addOccurrences indexes the faults of a node that an urgent rule matches or repairs. A step hides a fault or changes its form, so a
 // repair that has acted counts with the faults that it found.
-func (e *evaluation) addOccurrences(n *Node, rule int, faults []maintenance.Fault) {
+func (e *evaluation) addOccurrences(n *Node, rule int, faults []faults.Match) {
 	var repair *fettlev1alpha1.Maintenance
 	for _, m := range e.History[n.Node.Name] {
 		if isOpen(m) && e.isRepairOf(m, e.rule(rule)) {
@@ -96,7 +96,7 @@ func (e *evaluation) addOccurrences(n *Node, rule int, faults []maintenance.Faul
 }
 
 // addOccurrence indexes a fault of a node once, although several rules can match it.
-func (e *evaluation) addOccurrence(n *Node, rule int, fault *maintenance.Fault) *occurrence {
+func (e *evaluation) addOccurrence(n *Node, rule int, fault *faults.Match) *occurrence {
 	onset := onsetOf(&fault.Trigger)
 	known := e.occurrences[onset.Fault]
 	if len(known) == 0 || known[len(known)-1].node != n {
@@ -175,10 +175,10 @@ func (r *Result) rebootNeedOf(m *fettlev1alpha1.Maintenance) rebootNeed {
 	return rebootNow
 }
 
-func onsetOf(t *fettlev1alpha1.Trigger) harm.Onset {
-	return harm.Onset{Fault: harm.FaultOf(t), Since: t.Since.UTC()}
+func onsetOf(t *fettlev1alpha1.Trigger) faults.Onset {
+	return faults.Onset{Fault: faults.OfTrigger(t), Since: t.Since.UTC()}
 }
 
-func compareFaults(a, b harm.Fault) int {
+func compareFaults(a, b faults.Fault) int {
 	return cmp.Or(cmp.Compare(a.Check, b.Check), cmp.Compare(a.Reason, b.Reason))
 }

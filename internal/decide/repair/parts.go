@@ -4,12 +4,13 @@ import (
 	"slices"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/decide/faults"
 	"github.com/fettle-dev/fettle/internal/decide/maintenance"
 	"github.com/fettle-dev/fettle/internal/decide/parts"
 )
 
 // faultyParts returns the parts that a fault names. A condition names none, so those of all failing checks stand for it.
-func faultyParts(n *Node, fault *maintenance.Fault) []fettlev1alpha1.Part {
+func faultyParts(n *Node, fault *faults.Match) []fettlev1alpha1.Part {
 	subjects := fault.Trigger.Subjects
 	if fault.Trigger.Condition != "" {
 		for _, c := range n.Checks {

@@ -6,14 +6,13 @@ import (
 	"time"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
-	"github.com/fettle-dev/fettle/internal/decide/harm"
-	"github.com/fettle-dev/fettle/internal/decide/maintenance"
+	"github.com/fettle-dev/fettle/internal/decide/faults"
 	"github.com/fettle-dev/fettle/internal/decide/spread"
 )
 
 // FirstDue returns the rule that repairs a node with one lasting fault, or nil. due is as in maintenance.Fault. It ignores the
 // policy's selector, mode and limits.
-func FirstDue(spec *fettlev1alpha1.RepairPolicySpec, health maintenance.Health) (rule *fettlev1alpha1.RepairRule, due time.Time) {
+func FirstDue(spec *fettlev1alpha1.RepairPolicySpec, health faults.Health) (rule *fettlev1alpha1.RepairRule, due time.Time) {
 	for i := range spec.Rules {
 		found := health.Match(spec.Rules[i].When)
 		if found == nil {
@@ -27,15 +26,15 @@ func FirstDue(spec *fettlev1alpha1.RepairPolicySpec, health maintenance.Health) 
 	return rule, due
 }
 
-// Incidents returns the groups of faults that are incidents by the default limits. faults must be sorted by their beginning, and
+// Incidents returns the groups of faults that are incidents by the default limits. all must be sorted by their beginning, and
 // so is the result.
-func Incidents[T any](faults []T, describe func(T) (node string, _ harm.Onset)) (incidents [][]T) {
+func Incidents[T any](all []T, describe func(T) (node string, _ faults.Onset)) (incidents [][]T) {
 	onset := func(f T) (string, time.Time) {
 		node, o := describe(f)
 		return node, o.Since
 	}
-	members := map[harm.Fault][]T{}
-	for _, f := range faults {
+	members := map[faults.Fault][]T{}
+	for _, f := range all {
 		if _, o := describe(f); spread.CanBeIncident(o.Reason) {
 			members[o.Fault] = append(members[o.Fault], f)
 		}

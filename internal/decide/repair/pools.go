@@ -32,7 +32,7 @@ func (e *evaluation) countInPool(n *Node) {
 	}
 	history := e.History[n.Node.Name]
 	isNew := func(m *fettlev1alpha1.Maintenance) bool { return maintenance.IsUrgentRepair(m) && m.Status.Phase == "" }
-	if _, closed := n.ClosedByFault(history); closed || slices.ContainsFunc(history, isNew) {
+	if _, closed := maintenance.ClosedByFault(n.Health, history); closed || slices.ContainsFunc(history, isNew) {
 		p.closed[rack]++
 	}
 	e.pools[n.GPUPool] = p

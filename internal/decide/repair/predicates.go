@@ -8,6 +8,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/decide/faults"
 	"github.com/fettle-dev/fettle/internal/decide/maintenance"
 	"github.com/fettle-dev/fettle/internal/decide/planner"
 )
@@ -66,7 +67,7 @@ func waitReasonOf(m *fettlev1alpha1.Maintenance) planner.Reason {
 }
 
 // hasSameOnset reports whether a fault began when that of a repair did, and so has not ended in between.
-func hasSameOnset(m *fettlev1alpha1.Maintenance, fault *maintenance.Fault) bool {
+func hasSameOnset(m *fettlev1alpha1.Maintenance, fault *faults.Match) bool {
 	return m.Status.Trigger != nil && m.Status.Trigger.Since.Equal(&fault.Trigger.Since)
 }
 
@@ -120,7 +121,7 @@ func readsCondition(entry *fettlev1alpha1.FaultMatch, name string) bool {
 }
 
 // standsFor reports whether a matched fault may be that of a check. A condition stands for all checks.
-func standsFor(fault *maintenance.Fault, check string) bool {
+func standsFor(fault *faults.Match, check string) bool {
 	return fault.Trigger.Check == check || fault.Trigger.Condition != ""
 }
 

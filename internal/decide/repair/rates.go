@@ -8,7 +8,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
-	"github.com/fettle-dev/fettle/internal/decide/harm"
+	"github.com/fettle-dev/fettle/internal/decide/faults"
 	"github.com/fettle-dev/fettle/internal/decide/maintenance"
 	"github.com/fettle-dev/fettle/internal/decide/planner"
 )
@@ -17,7 +17,7 @@ import (
 // no other fault.
 type rate struct {
 	hourly bool
-	shared harm.Fault
+	shared faults.Fault
 }
 
 // rateFor returns the quota of maxActive or of maxPerHour that a repair needs and uses.
@@ -46,15 +46,15 @@ func (r *Result) setsRate(hourly bool) bool {
 }
 
 // sharedFaultOf returns the fault of a repair if that is a storm or an incident, and otherwise the zero value.
-func (r *Result) sharedFaultOf(m *fettlev1alpha1.Maintenance) harm.Fault {
+func (r *Result) sharedFaultOf(m *fettlev1alpha1.Maintenance) faults.Fault {
 	if isOpen(m) {
 		if o := r.occurrenceFor(m); o.isShared() {
 			return o.Fault
 		}
-		return harm.Fault{}
+		return faults.Fault{}
 	}
-	if t := maintenance.FaultOf(m); t != nil && slices.ContainsFunc(r.storms, func(s *storm) bool { return faultOfStorm(s.Storm) == harm.FaultOf(t) }) {
-		return harm.FaultOf(t)
+	if t := maintenance.FaultOf(m); t != nil && slices.ContainsFunc(r.storms, func(s *storm) bool { return faultOfStorm(s.Storm) == faults.OfTrigger(t) }) {
+		return faults.OfTrigger(t)
 	}
 	mark := IncidentOf(m)
 	return mark.Fault

@@ -14,6 +14,7 @@ import (
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/decide/faults"
 	"github.com/fettle-dev/fettle/internal/decide/maintenance"
 	"github.com/fettle-dev/fettle/internal/decide/nodemeta"
 	"github.com/fettle-dev/fettle/internal/decide/planner"
@@ -109,8 +110,8 @@ func (w *world) breakHost(i int, reason string, curedBy fettlev1alpha1.StepActio
 	return h
 }
 
-func (h *host) health() maintenance.Health {
-	return maintenance.Health{Node: h.node, Checks: h.checks, Reporting: !h.silent, Agent: &fettlev1alpha1.HostAgent{}}
+func (h *host) health() faults.Health {
+	return faults.Health{Node: h.node, Checks: h.checks, Reporting: !h.silent, Agent: &fettlev1alpha1.HostAgent{}}
 }
 
 func (h *host) unavailable() bool { return h.node.Spec.Unschedulable || h.notReady() }

@@ -13,8 +13,8 @@ import (
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/decide/eviction"
+	"github.com/fettle-dev/fettle/internal/decide/faults"
 	"github.com/fettle-dev/fettle/internal/decide/nodemeta"
-	"github.com/fettle-dev/fettle/internal/decide/view"
 )
 
 // Selector is the selector of the webhook's Service.
@@ -31,7 +31,7 @@ func Substitutes(node string, pods []corev1.Pod, getNode func(string) *corev1.No
 		if pod.Spec.NodeName == "" || pod.Spec.NodeName == node || pod.DeletionTimestamp != nil {
 			continue
 		}
-		if other := getNode(pod.Spec.NodeName); other != nil && view.IsReady(other) && !nodemeta.IsGoingDown(other) {
+		if other := getNode(pod.Spec.NodeName); other != nil && faults.IsReady(other) && !nodemeta.IsGoingDown(other) {
 			found = append(found, pod)
 		}
 	}
@@ -54,7 +54,7 @@ func Withdraws(node *corev1.Node, pods []corev1.Pod, substitutes []*corev1.Pod) 
 // DelaysDrain reports whether the drain of an empty node still waits for its ready pods to withdraw. The wait is limited, because
 // a pod that hangs does not withdraw.
 func DelaysDrain(node *corev1.Node, substitutes []*corev1.Pod, waited time.Duration) bool {
-	return len(substitutes) > 0 && view.IsReady(node) && waited < MaxWait // only a kubelet reports the result of a probe
+	return len(substitutes) > 0 && faults.IsReady(node) && waited < MaxWait // only a kubelet reports the result of a probe
 }
 
 // IsEndpoint reports whether the webhook's Service selects a pod.

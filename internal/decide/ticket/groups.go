@@ -6,8 +6,7 @@ import (
 	"time"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
-	"github.com/fettle-dev/fettle/internal/decide/harm"
-	"github.com/fettle-dev/fettle/internal/decide/maintenance"
+	"github.com/fettle-dev/fettle/internal/decide/faults"
 	"github.com/fettle-dev/fettle/internal/decide/spread"
 	"github.com/fettle-dev/fettle/internal/decide/view"
 	"github.com/fettle-dev/fettle/internal/reasons/builtin"
@@ -31,8 +30,8 @@ func (t Ticket) Group() string {
 }
 
 // joinShared sets Ticket.shared. It reads the faults of all nodes, because the first tickets must have the group of the later ones.
-func (f Fleet) joinShared(all []Ticket, health map[string]maintenance.Health, now time.Time) {
-	byFault := map[harm.Fault][]*Ticket{}
+func (f Fleet) joinShared(all []Ticket, health map[string]faults.Health, now time.Time) {
+	byFault := map[faults.Fault][]*Ticket{}
 	for i := range all {
 		if t := &all[i]; t.fault.Check != "" {
 			byFault[t.fault.Fault] = append(byFault[t.fault.Fault], t)
@@ -58,7 +57,7 @@ func (f Fleet) joinShared(all []Ticket, health map[string]maintenance.Health, no
 	}
 }
 
-func isStormOfGPUs(nodes int, health map[string]maintenance.Health) bool {
+func isStormOfGPUs(nodes int, health map[string]faults.Health) bool {
 	pool := 0
 	for _, h := range health {
 		if spread.InGPUPool(h.Node, h.Host) {
@@ -79,7 +78,7 @@ type onset struct {
 }
 
 // onsetsOf returns the nodes that report a fault, the first one first. It is empty for a fault that cannot be an incident.
-func onsetsOf(fault harm.Fault, health map[string]maintenance.Health) (all []onset) {
+func onsetsOf(fault faults.Fault, health map[string]faults.Health) (all []onset) {
 	if !spread.CanBeIncident(fault.Reason) {
 		return nil
 	}

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
-	"github.com/fettle-dev/fettle/internal/decide/harm"
+	"github.com/fettle-dev/fettle/internal/decide/faults"
 	"github.com/fettle-dev/fettle/internal/decide/racks"
 	"github.com/fettle-dev/fettle/internal/decide/repair"
 	"github.com/fettle-dev/fettle/internal/decide/spread"
@@ -67,12 +67,12 @@ func (f Fleet) asMember(t *Ticket) member {
 
 func (f Fleet) join(name string, members []member) {
 	rack := &Rack{Name: name, Since: members[0].began}
-	reports := map[harm.Fault]int{}
+	reports := map[faults.Fault]int{}
 	for _, m := range members {
 		rack.Nodes = append(rack.Nodes, m.ticket.Node)
 		rack.Reasons = append(rack.Reasons, m.reason)
 		for _, c := range m.ticket.Health.Checks {
-			reports[harm.Fault{Check: c.Check, Reason: c.Reason}]++
+			reports[faults.Fault{Check: c.Check, Reason: c.Reason}]++
 		}
 	}
 	slices.Sort(rack.Nodes)
@@ -80,7 +80,7 @@ func (f Fleet) join(name string, members []member) {
 	rack.Reasons = slices.Compact(rack.Reasons)
 
 	isOwnFault := func(c fettlev1alpha1.HostCheck) bool {
-		shared := slices.Contains(rack.Reasons, c.Reason) || reports[harm.Fault{Check: c.Check, Reason: c.Reason}] >= spread.Few
+		shared := slices.Contains(rack.Reasons, c.Reason) || reports[faults.Fault{Check: c.Check, Reason: c.Reason}] >= spread.Few
 		return builtin.ClassOf(c).OfHardware() && !shared
 	}
 	isOwnQuarantine := func(m *fettlev1alpha1.Maintenance) bool {

@@ -10,7 +10,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
-	"github.com/fettle-dev/fettle/internal/decide/harm"
+	"github.com/fettle-dev/fettle/internal/decide/faults"
 	"github.com/fettle-dev/fettle/internal/decide/maintenance"
 	"github.com/fettle-dev/fettle/internal/decide/repair"
 	"github.com/fettle-dev/fettle/internal/decide/view"
@@ -29,21 +29,21 @@ type Ticket struct {
 	Reason string
 	Parts  []string
 	// Incident is zero unless the repair of the fault is marked as one of an incident.
-	Incident harm.Onset
+	Incident faults.Onset
 	// Quarantine is the oldest one of the node, or nil.
 	Quarantine *fettlev1alpha1.Maintenance
 	// Repair is that quarantine, or the Maintenance that waits although the fault lasts, or nil.
 	Repair *fettlev1alpha1.Maintenance
 	Dead   bool
 	// Health is zero if the Node was deleted.
-	Health maintenance.Health
+	Health faults.Health
 	// Rack is the ticket of the node's rack if that includes the node, or nil.
 	Rack *Rack
 	// OnlyInRack is true if Rack replaces this ticket. A node with an unrelated fault keeps its own too.
 	OnlyInRack bool
 
 	// fault is zero for a dead node, and shared unless the fault is a storm or an incident.
-	fault  harm.Onset
+	fault  faults.Onset
 	shared time.Time
 }
 
@@ -56,15 +56,15 @@ type Fleet struct {
 }
 
 // health returns the health of each Node by name.
-func (f Fleet) health() map[string]maintenance.Health {
+func (f Fleet) health() map[string]faults.Health {
 	hosts := make(map[string]*fettlev1alpha1.Host, len(f.Hosts))
 	for i := range f.Hosts {
 		hosts[f.Hosts[i].Name] = &f.Hosts[i]
 	}
-	all := make(map[string]maintenance.Health, len(f.Nodes))
+	all := make(map[string]faults.Health, len(f.Nodes))
 	for i := range f.Nodes {
 		node := &f.Nodes[i]
-		all[node.Name] = view.Health(node, hosts[node.Name])
+		all[node.Name] = faults.Of(node, hosts[node.Name])
 	}
 	return all
 }
@@ -92,25 +92,25 @@ func List(f Fleet, now time.Time) (all []Ticket) {
 	return all
 }
 
-func ofQuarantine(m *fettlev1alpha1.Maintenance, h maintenance.Health) Ticket {
+func ofQuarantine(m *fettlev1alpha1.Maintenance, h faults.Health) Ticket {
 	t := ofMaintenance(m, cmp.Or(m.Status.EndTime, &m.CreationTimestamp).Time, h)
 	t.Quarantine = m
 	return t
 }
 
-func ofMaintenance(m *fettlev1alpha1.Maintenance, since time.Time, h maintenance.Health) Ticket {
+func ofMaintenance(m *fettlev1alpha1.Maintenance, since time.Time, h faults.Health) Ticket {
 	t := Ticket{Node: m.Spec.NodeName, Since: since, Reason: m.Spec.Reason, Incident: repair.IncidentOf(m), Repair: m, Health: h}
 	if fault := maintenance.FaultOf(maintenance.WithoutSilenced(m, h)); fault != nil {
-		t.Reason = maintenance.FaultName(fault)
+		t.Reason = faults.Name(fault)
 		t.Parts = fault.Subjects
-		t.fault = harm.Onset{Fault: harm.FaultOf(fault), Since: fault.Since.Time}
+		t.fault = faults.Onset{Fault: faults.OfTrigger(fault), Since: fault.Since.Time}
 	}
 	return t
 }
 
-func ofFault(c fettlev1alpha1.HostCheck, h maintenance.Health, history []*fettlev1alpha1.Maintenance) Ticket {
+func ofFault(c fettlev1alpha1.HostCheck, h faults.Health, history []*fettlev1alpha1.Maintenance) Ticket {
 	t := Ticket{Node: h.Node.Name, Since: c.Since.Time, Reason: c.Reason, Parts: c.Subjects, Health: h}
-	t.fault = harm.Onset{Fault: harm.Fault{Check: c.Check, Reason: c.Reason}, Since: c.Since.Time}
+	t.fault = faults.Onset{Fault: faults.Fault{Check: c.Check, Reason: c.Reason}, Since: c.Since.Time}
 	for _, m := range history {
 		if isAbout(m, h, c) && !t.InIncident() {
 			t.Repair = m
@@ -121,7 +121,7 @@ func ofFault(c fettlev1alpha1.HostCheck, h maintenance.Health, history []*fettle
 }
 
 // DeadSince returns since when a node is silent if it has a ticket for that, or else zero. A quarantined node has its own ticket.
-func DeadSince(h maintenance.Health, history []*fettlev1alpha1.Maintenance, now time.Time) time.Time {
+func DeadSince(h faults.Health, history []*fettlev1alpha1.Maintenance, now time.Time) time.Time {
 	at, found := view.DeadTicketAt(h, history, now)
 	if !found || now.Before(at) || slices.ContainsFunc(history, (*fettlev1alpha1.Maintenance).Quarantines) {
 		return time.Time{}

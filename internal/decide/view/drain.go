@@ -12,6 +12,7 @@ import (
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/decide/eviction"
+	"github.com/fettle-dev/fettle/internal/decide/faults"
 	"github.com/fettle-dev/fettle/internal/decide/maintenance"
 	"github.com/fettle-dev/fettle/internal/decide/planner"
 )
@@ -91,7 +92,7 @@ func (s *Snapshot) keepingJobs(d *nodewrightv1alpha1.DrainConfig, selector *meta
 
 // On returns the rules for one node. namespace holds Fettle's own pods.
 func (r DrainRules) On(node *corev1.Node, namespace string) DrainRules {
-	r.Eviction.NodeNotReady = !IsReady(node)
+	r.Eviction.NodeNotReady = !faults.IsReady(node)
 	r.Eviction.Namespace = namespace
 	return r
 }

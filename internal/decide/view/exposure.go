@@ -11,6 +11,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/decide/faults"
 	"github.com/fettle-dev/fettle/internal/decide/nodemeta"
 	"github.com/fettle-dev/fettle/internal/decide/planner"
 	"github.com/fettle-dev/fettle/internal/decide/status"
@@ -213,7 +214,7 @@ func (e *Exposure) observe(c *Cluster, node *corev1.Node, row Row) {
 
 // isFaulty reports whether a node has a fault other than being down, which it also is during a reboot.
 func isFaulty(node *corev1.Node, s *planner.NodeSummary) bool {
-	ready := IsReady(node)
+	ready := faults.IsReady(node)
 	unhealthy := slices.ContainsFunc(node.Status.Conditions, func(c corev1.NodeCondition) bool {
 		return c.Type == fettlev1alpha1.ConditionHealthy && (c.Status == corev1.ConditionFalse || ready && c.Status != corev1.ConditionTrue)
 	})

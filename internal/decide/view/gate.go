@@ -8,6 +8,7 @@ import (
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	readinessv1alpha1 "github.com/fettle-dev/fettle/api/readiness/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/decide/faults"
 	"github.com/fettle-dev/fettle/internal/decide/maintenance"
 	"github.com/fettle-dev/fettle/internal/decide/nodemeta"
 	"github.com/fettle-dev/fettle/internal/decide/planner"
@@ -44,7 +45,7 @@ func UnreadyReasons(objects []fettlev1alpha1.GateObject, verdict func(*corev1.No
 func UnrelatedDeadNodes(nodes []*corev1.Node, gate *fettlev1alpha1.HealthGate, maintenancesOn func(node string) []*fettlev1alpha1.Maintenance) (dead []*corev1.Node) {
 	aftermath := planner.GateTime(gate)
 	for _, n := range nodes {
-		if IsReady(n) {
+		if faults.IsReady(n) {
 			continue
 		}
 		var died time.Time

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/decide/faults"
 	"github.com/fettle-dev/fettle/internal/decide/harm"
 	"github.com/fettle-dev/fettle/internal/decide/planner"
 	"github.com/fettle-dev/fettle/internal/reasons"
@@ -65,7 +66,7 @@ func (h Harm) AfterEdit(c *Cluster, w *NodeWright, rows []Row) Harm {
 	for _, row := range rows {
 		s := row.Summary
 		if s.Touched && (s.Worse || s.Silent || s.State == planner.Failed) {
-			next.add(placeOf(c.Nodes[row.Node].Name, s), harm.Record{Onset: harm.Onset{Since: c.Now.Truncate(time.Second)}, Excused: true})
+			next.add(placeOf(c.Nodes[row.Node].Name, s), harm.Record{Onset: faults.Onset{Since: c.Now.Truncate(time.Second)}, Excused: true})
 		}
 	}
 	return next

@@ -9,6 +9,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/decide/faults"
 	"github.com/fettle-dev/fettle/internal/decide/harm"
 	"github.com/fettle-dev/fettle/internal/decide/maintenance"
 	"github.com/fettle-dev/fettle/internal/decide/nodemeta"
@@ -29,7 +30,7 @@ func (c *Cluster) HarmFleet(
 		Now:     c.Now,
 		Gate:    c.Snapshot.Gate,
 		History: history,
-		Health:  func(n *corev1.Node) maintenance.Health { return Health(n, host(n.Name)) },
+		Health:  func(n *corev1.Node) faults.Health { return faults.Of(n, host(n.Name)) },
 		Plans:   plans,
 		Worker:  c.workerOn,
 		Nodes: sync.OnceValue(func() map[string]*corev1.Node {
@@ -46,7 +47,7 @@ func (c *Cluster) workerOn(n *corev1.Node) harm.Worker {
 	switch lease, _ := c.ForeignLease(n.Name, c.Now); {
 	case nodemeta.IsClosed(n) && !nodemeta.HasForeignCordon(n) && racks.ReasonOf(n) == "": // a node that waits for its rack has left the health gate
 		return harm.Fettle
-	case nodemeta.HasForeignCordon(n), lease != "", ForeignSign(n) != "":
+	case nodemeta.HasForeignCordon(n), lease != "", nodemeta.ForeignSign(n) != "":
 		return harm.Others
 	}
 	return harm.NoWorker
@@ -83,7 +84,7 @@ func (h Harm) IsZero() bool {
 // WithLost returns the record with the nodes that were deleted during their work.
 func (h Harm) WithLost(lost []LostNode) Harm {
 	for _, n := range lost {
-		h.add(n.Place, harm.Record{Onset: harm.Onset{Fault: harm.Fault{Reason: deletedReason}, Since: n.Deleted}, Final: true})
+		h.add(n.Place, harm.Record{Onset: faults.Onset{Fault: faults.Fault{Reason: deletedReason}, Since: n.Deleted}, Final: true})
 	}
 	return h
 }
@@ -170,10 +171,10 @@ func (h *Harm) addNew(c *Cluster, f *harm.Fleet, w *NodeWright, rows []Row, lost
 		switch {
 		case row.Unknown:
 		case s.State == planner.Failed && s.Touched:
-			h.add(placeOf(node.Name, s), harm.Record{Onset: harm.Onset{Fault: harm.Fault{Reason: s.Reason}, Since: c.Now.Truncate(time.Second)}})
+			h.add(placeOf(node.Name, s), harm.Record{Onset: faults.Onset{Fault: faults.Fault{Reason: s.Reason}, Since: c.Now.Truncate(time.Second)}})
 		case wasLeftDamaged(s): // its time of admission is lost, so it comes before every resume
 			place := Place{Name: node.Name, Compartment: w.Layout.Compartments[compartments()[i]].Name}
-			h.add(place, harm.Record{Onset: harm.Onset{Fault: harm.Fault{Reason: planner.HealthNotRestored}, Since: c.Now.Truncate(time.Second)}})
+			h.add(place, harm.Record{Onset: faults.Onset{Fault: faults.Fault{Reason: planner.HealthNotRestored}, Since: c.Now.Truncate(time.Second)}})
 		case s.State == planner.Complete && f.Watches(s.Returned):
 			if late, found := f.FindLate(node, s.Picked, s.Returned, s.KnownFaults); found {
 				h.add(placeOf(node.Name, s), late)
@@ -195,7 +196,7 @@ func (h *Harm) updateKnown(f *harm.Fleet, members map[string]Row) {
 		// The record outlives the admissions, which a restore or a new NodeWright of the same name can lack.
 		return changed || slices.ContainsFunc(h.Nodes, func(n HarmedNode) bool { return n.Name == name && n.Since.After(since) })
 	}
-	excused := func(fault harm.Fault) (count int) {
+	excused := func(fault faults.Fault) (count int) {
 		for _, n := range h.Nodes {
 			if n.Excused && !n.Unfixed && n.Fault == fault {
 				count++

@@ -5,6 +5,8 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/fettle-dev/fettle/internal/decide/nodemeta"
 )
 
 func TestForeignSign(t *testing.T) {
@@ -33,7 +35,7 @@ func TestForeignSign(t *testing.T) {
 		"that condition is now False":  {inProgress("False", "AdminRequested"), false},
 		"Fettle's own condition":       {inProgress("True", "RequestedByFettle"), false},
 	} {
-		if got := ForeignSign(tc.node); (got != "") != tc.busy {
+		if got := nodemeta.ForeignSign(tc.node); (got != "") != tc.busy {
 			t.Errorf("%s: got %q", name, got)
 		}
 	}

@@ -3,11 +3,10 @@ package view
 import (
 	"time"
 
-	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
-	"github.com/fettle-dev/fettle/internal/decide/hoststatus"
+	"github.com/fettle-dev/fettle/internal/decide/faults"
 	"github.com/fettle-dev/fettle/internal/decide/maintenance"
 	"github.com/fettle-dev/fettle/internal/decide/planner"
 	"github.com/fettle-dev/fettle/internal/decide/repair"
@@ -21,14 +20,6 @@ const takeoverGrace = time.Minute
 // AwaitsRollouts reports whether rollouts have been off for less than takeoverGrace.
 func (c *Cluster) AwaitsRollouts() bool {
 	return !c.Snapshot.Rollouts && c.before(c.Snapshot.OffSince.Add(takeoverGrace))
-}
-
-// Health returns what is known about the faults of a node. host may be nil, or belong to an earlier node.
-func Health(node *corev1.Node, host *fettlev1alpha1.Host) maintenance.Health {
-	if !hoststatus.BelongsTo(host, node) {
-		return maintenance.Health{Node: node}
-	}
-	return maintenance.Health{Node: node, Host: host, Checks: hoststatus.Checks(host), Agent: host.Status.Agent, Reporting: hoststatus.IsReporting(host)}
 }
 
 // Maintenances is the part of Sources that repairs need.
@@ -83,7 +74,7 @@ func (c *Cluster) repairFleet(with *planner.Fleet, in Maintenances) repair.Fleet
 		if in.WithoutPolicies && in.History[node.Name] == nil {
 			continue
 		}
-		n.Health = Health(node, in.Host(node.Name))
+		n.Health = faults.Of(node, in.Host(node.Name))
 		n.Unobserved = c.Unobserved
 		n.GPUPool = spread.InGPUPool(node, n.Host)
 		if in.History[node.Name] != nil {

@@ -7,6 +7,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/decide/faults"
 	"github.com/fettle-dev/fettle/internal/decide/maintenance"
 	"github.com/fettle-dev/fettle/internal/decide/nodemeta"
 )
@@ -52,7 +53,7 @@ const TicketAfter = 30 * time.Minute
 
 // DeadTicketAt returns when a node whose kubelet and agent are both silent gets a ticket. found is false if it is not silent, or
 // WasTakenOut. The ticket is not stored, so it needs no policy and ends when the node returns.
-func DeadTicketAt(h maintenance.Health, history []*fettlev1alpha1.Maintenance, now time.Time) (at time.Time, found bool) {
+func DeadTicketAt(h faults.Health, history []*fettlev1alpha1.Maintenance, now time.Time) (at time.Time, found bool) {
 	since, silent := h.SilentSince()
 	if !silent {
 		return time.Time{}, false
@@ -64,7 +65,7 @@ func DeadTicketAt(h maintenance.Health, history []*fettlev1alpha1.Maintenance, n
 // WasTakenOut reports whether a node gets no ticket at a time, because another controller, its provider or a quarantine has it, or
 // a person had taken it by then. A cordon or a hold that follows the ticket is the answer to it.
 func WasTakenOut(node *corev1.Node, history []*fettlev1alpha1.Maintenance, at, now time.Time) bool {
-	if ForeignSign(node) != "" {
+	if nodemeta.ForeignSign(node) != "" {
 		return true
 	}
 	tookItOut := func(m *fettlev1alpha1.Maintenance) bool {

@@ -10,7 +10,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
-	"github.com/fettle-dev/fettle/internal/decide/harm"
+	"github.com/fettle-dev/fettle/internal/decide/faults"
 	"github.com/fettle-dev/fettle/internal/decide/maintenance"
 	"github.com/fettle-dev/fettle/internal/decide/planner"
 	"github.com/fettle-dev/fettle/internal/decide/racks"
@@ -19,7 +19,7 @@ import (
 
 // Storm is a fault that stops jobs, and is on more nodes of a pool than it may close. It needs no repair rule.
 type Storm struct {
-	harm.Fault
+	faults.Fault
 	GPUPool bool
 	// began has the beginning of the fault by index into Cluster.Nodes.
 	began map[int]time.Time
@@ -35,7 +35,7 @@ func (s Storm) First() time.Time {
 // Storms returns the storms of the whole fleet, for planned work and for tickets.
 func (c *Cluster) Storms(host func(node string) *fettlev1alpha1.Host, history func(node string) []*fettlev1alpha1.Maintenance) (storms []Storm) {
 	type faultInPool struct {
-		harm.Fault
+		faults.Fault
 		gpus bool
 	}
 	all := map[faultInPool]map[int]time.Time{}
@@ -82,26 +82,26 @@ func (c *Cluster) stormSince(began map[int]time.Time, pool int) (since time.Time
 
 // inGPUPool reads the Host only if the Node does not show the pool.
 func inGPUPool(node *corev1.Node, host func(node string) *fettlev1alpha1.Host) bool {
-	return spread.InGPUPool(node, nil) || spread.InGPUPool(node, Health(node, host(node.Name)).Host)
+	return spread.InGPUPool(node, nil) || spread.InGPUPool(node, faults.Of(node, host(node.Name)).Host)
 }
 
 // openFaults returns the faults that a node reports, and those for which a repair has it, as far as they count towards a storm.
-func (c *Cluster) openFaults(node *corev1.Node, host func(node string) *fettlev1alpha1.Host, history []*fettlev1alpha1.Maintenance) (all []harm.Onset) {
-	if harm.MayBeFaulty(node) {
-		for _, check := range Health(node, host(node.Name)).Checks {
+func (c *Cluster) openFaults(node *corev1.Node, host func(node string) *fettlev1alpha1.Host, history []*fettlev1alpha1.Maintenance) (all []faults.Onset) {
+	if faults.MayBeFaulty(node) {
+		for _, check := range faults.Of(node, host(node.Name)).Checks {
 			if planner.StopsJobs(c.Snapshot.Gate, check) {
-				all = append(all, harm.Onset{Fault: harm.Fault{Check: check.Check, Reason: check.Reason}, Since: check.Since.Time})
+				all = append(all, faults.Onset{Fault: faults.Fault{Check: check.Check, Reason: check.Reason}, Since: check.Since.Time})
 			}
 		}
 	}
 	for _, m := range history {
 		if maintenance.IsUrgentRepair(m) && (m.Active() || maintenance.Cordons(m)) {
 			for _, f := range maintenance.FaultsFound(m) {
-				all = append(all, harm.Onset{Fault: harm.FaultOf(&f.Trigger), Since: f.Trigger.Since.Time})
+				all = append(all, faults.Onset{Fault: faults.OfTrigger(&f.Trigger), Since: f.Trigger.Since.Time})
 			}
 		}
 	}
-	return slices.DeleteFunc(all, func(o harm.Onset) bool { return !spread.Counts(o.Since, maintenance.TakenOutSince(node, c.Now)) })
+	return slices.DeleteFunc(all, func(o faults.Onset) bool { return !spread.Counts(o.Since, maintenance.TakenOutSince(node, c.Now)) })
 }
 
 // StormAfter returns the wait of a rollout if most of a storm's first nodes got the fault after their update, or the zero Wait. Updates

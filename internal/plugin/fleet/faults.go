@@ -9,7 +9,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/sets"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
-	"github.com/fettle-dev/fettle/internal/decide/harm"
+	"github.com/fettle-dev/fettle/internal/decide/faults"
 	"github.com/fettle-dev/fettle/internal/decide/repair"
 )
 
@@ -132,11 +132,11 @@ func (o *Objects) faults(from time.Time) []*Fault {
 }
 
 // markIncidents sets Fault.Incident. The entry of a silenced fault starts with its silence, so it is part of none.
-func markIncidents(faults []*Fault) []FaultIncident {
+func markIncidents(listed []*Fault) []FaultIncident {
 	all := []FaultIncident{}
-	counted := slices.DeleteFunc(slices.Clone(faults), func(f *Fault) bool { return f.Silenced })
-	onsetOf := func(f *Fault) (string, harm.Onset) {
-		return f.Node, harm.Onset{Fault: harm.Fault{Check: f.Check, Reason: f.Reason}, Since: f.Start}
+	counted := slices.DeleteFunc(slices.Clone(listed), func(f *Fault) bool { return f.Silenced })
+	onsetOf := func(f *Fault) (string, faults.Onset) {
+		return f.Node, faults.Onset{Fault: faults.Fault{Check: f.Check, Reason: f.Reason}, Since: f.Start}
 	}
 	for i, members := range repair.Incidents(counted, onsetOf) {
 		nodes := sets.New[string]()

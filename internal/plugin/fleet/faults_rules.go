@@ -6,7 +6,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
-	"github.com/fettle-dev/fettle/internal/decide/maintenance"
+	"github.com/fettle-dev/fettle/internal/decide/faults"
 	"github.com/fettle-dev/fettle/internal/decide/repair"
 	"github.com/fettle-dev/fettle/internal/decide/taints"
 )
@@ -85,7 +85,7 @@ func (r *faultRules) match(f *Fault, node *corev1.Node) {
 		}
 	}
 	status := corev1.NodeStatus{Conditions: f.conditions, Capacity: node.Status.Capacity, Allocatable: node.Status.Allocatable}
-	health := maintenance.Health{Node: &corev1.Node{Status: status}, Checks: f.checks, Reporting: true}
+	health := faults.Health{Node: &corev1.Node{Status: status}, Checks: f.checks, Reporting: true}
 	for _, p := range r.policies {
 		rule, due := repair.FirstDue(&p.Spec, health)
 		if rule == nil || !p.selects(node) {

@@ -10,6 +10,7 @@ import (
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/decide/capacity"
+	"github.com/fettle-dev/fettle/internal/decide/faults"
 	"github.com/fettle-dev/fettle/internal/decide/hoststatus"
 	"github.com/fettle-dev/fettle/internal/decide/maintenance"
 	"github.com/fettle-dev/fettle/internal/reasons/builtin"
@@ -151,7 +152,7 @@ func (n *nodeFaults) addConditions() {
 	if isFaulty && n.maintenanceWork(n.node, n.history).Work == "" {
 		when = append(when, notReadyMatches...)
 	}
-	for _, match := range (maintenance.Health{Node: n.node}).Matches(when) {
+	for _, match := range (faults.Health{Node: n.node}).Matches(when) {
 		f := n.faultOf(&match.Trigger)
 		f.Start = cmp.Or(f.Start, n.node.CreationTimestamp.UTC())
 		n.merge(f)

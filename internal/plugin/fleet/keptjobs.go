@@ -10,11 +10,11 @@ import (
 	apimeta "k8s.io/apimachinery/pkg/api/meta"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/decide/faults"
 	"github.com/fettle-dev/fettle/internal/decide/maintenance"
 	"github.com/fettle-dev/fettle/internal/decide/nodemeta"
 	"github.com/fettle-dev/fettle/internal/decide/planner"
 	"github.com/fettle-dev/fettle/internal/decide/repair"
-	"github.com/fettle-dev/fettle/internal/decide/view"
 	"github.com/fettle-dev/fettle/internal/reasons"
 	"github.com/fettle-dev/fettle/internal/reasons/builtin"
 )
@@ -34,7 +34,7 @@ type keptBy struct {
 }
 
 // whyJobsStay returns why jobs stay on a broken node although its rule would evict them.
-func (o *Objects) whyJobsStay(health maintenance.Health, history []*fettlev1alpha1.Maintenance) (why keptBy) {
+func (o *Objects) whyJobsStay(health faults.Health, history []*fettlev1alpha1.Maintenance) (why keptBy) {
 	broken := slices.ContainsFunc(health.Checks, func(c fettlev1alpha1.HostCheck) bool { return builtin.ClassOf(c) == fettlev1alpha1.ClassBroken })
 	if !broken {
 		return why
@@ -90,7 +90,7 @@ func (o *Objects) keptJobs(hints Hints) (problems []Problem) {
 	causes := map[string]keptBy{}
 	for i := range o.Nodes {
 		node := &o.Nodes[i]
-		if why := o.whyJobsStay(view.Health(node, hosts[node.Name]), history[node.Name]); why != (keptBy{}) {
+		if why := o.whyJobsStay(faults.Of(node, hosts[node.Name]), history[node.Name]); why != (keptBy{}) {
 			causes[node.Name] = why
 		}
 	}
@@ -115,7 +115,7 @@ func (o *Objects) keptJobs(hints Hints) (problems []Problem) {
 }
 
 func (e *nodeExplainer) explainKeptJobs() {
-	why := e.whyJobsStay(view.Health(e.node, e.host), e.history)
+	why := e.whyJobsStay(faults.Of(e.node, e.host), e.history)
 	if why == (keptBy{}) || why.reason == maintenance.PodsRemain { // explainSafety shows those pods
 		return
 	}

@@ -12,6 +12,7 @@ import (
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/decide/eviction"
+	"github.com/fettle-dev/fettle/internal/decide/faults"
 	"github.com/fettle-dev/fettle/internal/decide/maintenance"
 	"github.com/fettle-dev/fettle/internal/decide/parts"
 	"github.com/fettle-dev/fettle/internal/decide/planner"
@@ -299,7 +300,7 @@ func (o *Objects) ListMaintenances(finished bool) []Maintenance {
 // who may not read Maintenances.
 func maintenanceFinding(node *corev1.Node, host *fettlev1alpha1.Host, history []*fettlev1alpha1.Maintenance) (n Node) {
 	if quarantines := quarantinesOf(node, history); len(quarantines) > 0 {
-		return quarantineFinding(quarantines, view.Health(node, host))
+		return quarantineFinding(quarantines, faults.Of(node, host))
 	}
 	if m := closingRepair(node, history); m != nil {
 		n = Node{Verdict: InMaintenance, Reason: string(m.Status.Phase), Source: maintenanceSource(m), Message: m.Spec.Reason, Since: m.Status.CloseTime.Time, Maintenance: m.Name}
@@ -331,7 +332,7 @@ func repairedFault(m *fettlev1alpha1.Maintenance) string {
 	if m.Spec.Repair == nil {
 		return ""
 	}
-	return maintenance.FaultName(maintenance.FaultOf(m))
+	return faults.Name(maintenance.FaultOf(m))
 }
 
 // closingRepair returns a repair that has cordoned a node and waits for its admission, or nil.

@@ -15,11 +15,11 @@ import (
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
 	readinessv1alpha1 "github.com/fettle-dev/fettle/api/readiness/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/decide/capacity"
+	"github.com/fettle-dev/fettle/internal/decide/faults"
 	"github.com/fettle-dev/fettle/internal/decide/nodemeta"
 	"github.com/fettle-dev/fettle/internal/decide/planner"
 	"github.com/fettle-dev/fettle/internal/decide/racks"
 	"github.com/fettle-dev/fettle/internal/decide/taints"
-	"github.com/fettle-dev/fettle/internal/decide/view"
 	"github.com/fettle-dev/fettle/internal/reasons"
 )
 
@@ -87,7 +87,7 @@ func (o *Objects) summarizeNode(node *corev1.Node, host *fettlev1alpha1.Host, ho
 	}
 	n.notReady = kubeletFinding(node).Verdict != ""
 	n.silent = agentFinding(host).Verdict == Silent
-	n.dead = n.notReady && !o.deadSince(view.Health(node, host), history).IsZero()
+	n.dead = n.notReady && !o.deadSince(faults.Of(node, host), history).IsZero()
 	atWork := n.Verdict == InMaintenance || interrupted && n.Verdict != Quarantined
 	if excused && atWork && (isDown || last.Reason != reasonInMaintenance) {
 		n.Downtime = last.downtimeOf(node, o.Now)

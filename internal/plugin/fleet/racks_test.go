@@ -9,7 +9,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
-	"github.com/fettle-dev/fettle/internal/decide/harm"
+	"github.com/fettle-dev/fettle/internal/decide/faults"
 	"github.com/fettle-dev/fettle/internal/decide/racks"
 	"github.com/fettle-dev/fettle/internal/decide/record"
 )
@@ -28,7 +28,7 @@ func quarantinedInRacks(t *testing.T, words string) *Objects {
 		o.Nodes[0].Name = name
 		metav1.SetMetaDataAnnotation(&o.Nodes[0].ObjectMeta, racks.Annotation, "key="+word[:1])
 		if after, err := time.ParseDuration(word[1:] + "m"); err == nil {
-			metav1.SetMetaDataAnnotation(&m.ObjectMeta, fettlev1alpha1.SharedCauseAnnotation, record.Encode(harm.Onset{Since: o.Now.Add(after - time.Hour)}))
+			metav1.SetMetaDataAnnotation(&m.ObjectMeta, fettlev1alpha1.SharedCauseAnnotation, record.Encode(faults.Onset{Since: o.Now.Add(after - time.Hour)}))
 		}
 		all.Now = o.Now
 		all.Nodes = append(all.Nodes, o.Nodes[0])

@@ -8,9 +8,8 @@ import (
 	appsv1 "k8s.io/api/apps/v1"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
-	"github.com/fettle-dev/fettle/internal/decide/maintenance"
+	"github.com/fettle-dev/fettle/internal/decide/faults"
 	"github.com/fettle-dev/fettle/internal/decide/planner"
-	"github.com/fettle-dev/fettle/internal/decide/view"
 	"github.com/fettle-dev/fettle/internal/reasons/builtin"
 )
 
@@ -18,9 +17,9 @@ import (
 const lastingShortage = 15 * time.Minute
 
 // shortageOf returns the check which shows that the device plugin or the DRA driver has stopped offering working GPUs, or nil.
-func shortageOf(h maintenance.Health) *fettlev1alpha1.HostCheck {
-	withdrawn := planner.HasWithdrawnGPUs(h.Node, h.Host)
-	if !h.Reporting || !withdrawn && !planner.HasUnhealthyGPUs(h.Node) {
+func shortageOf(h faults.Health) *fettlev1alpha1.HostCheck {
+	withdrawn := faults.HasWithdrawnGPUs(h.Node, h.Host)
+	if !h.Reporting || !withdrawn && !faults.HasUnhealthyGPUs(h.Node) {
 		return nil
 	}
 	for i := range h.Checks {
@@ -32,7 +31,7 @@ func shortageOf(h maintenance.Health) *fettlev1alpha1.HostCheck {
 }
 
 // stoppedComputeDomains returns the check that misses the driver for ComputeDomains, or nil. The agent cannot see that it was uninstalled.
-func (o *Objects) stoppedComputeDomains(h maintenance.Health) *fettlev1alpha1.HostCheck {
+func (o *Objects) stoppedComputeDomains(h faults.Health) *fettlev1alpha1.HostCheck {
 	at := slices.IndexFunc(h.Checks, func(c fettlev1alpha1.HostCheck) bool { return c.Reason == computeDomainDown })
 	runsIt := func(d appsv1.DaemonSet) bool { return hasContainer(&d, computeDomainContainer) }
 	if at < 0 || !h.Reporting || !o.OtherDaemonSetsForbidden && !slices.ContainsFunc(o.OtherDaemonSets, runsIt) {
@@ -48,7 +47,7 @@ func (o *Objects) shortages(nodes []Node, hints Hints) (problems []Problem) {
 	var short []Node
 	for i := range nodes {
 		name := nodes[i].Name
-		health := view.Health(byName[name], hosts[name])
+		health := faults.Of(byName[name], hosts[name])
 		c := cmp.Or(shortageOf(health), o.stoppedComputeDomains(health))
 		if c != nil && nodes[i].InService() && o.Now.Sub(c.Since.Time) >= lastingShortage {
 			short = append(short, Node{Name: name, Verdict: Degraded, Source: c.Check, Reason: c.Reason, Message: c.Message, Since: c.Since.Time})
@@ -68,7 +67,7 @@ func (o *Objects) shortages(nodes []Node, hints Hints) (problems []Problem) {
 
 // explainShortage names the cause of a shortage of GPUs, which the agent cannot see.
 func (e *nodeExplainer) explainShortage() {
-	health := view.Health(e.node, e.host)
+	health := faults.Of(e.node, e.host)
 	if shortageOf(health) != nil {
 		e.act("Find the pod of the device plugin or DRA driver; deleting it restarts the plugin and stops no job", e.podsCommand())
 	}
@@ -76,10 +75,10 @@ func (e *nodeExplainer) explainShortage() {
 		e.link("gpus", "", planner.NoGPUsOffered, "the plugin of the DRA driver %s is missing, or CDI is off in the runtime, so pods get no GPU\n"+
 			"without the plugin, a pod with a claim stays Running after its containers have ended", driver)
 	}
-	isShortage := func(c fettlev1alpha1.HostCheck) bool { return c.Reason == maintenance.GPUsNotAllocatable }
+	isShortage := func(c fettlev1alpha1.HostCheck) bool { return c.Reason == faults.GPUsNotAllocatable }
 	switch {
 	case !health.Reporting || !slices.ContainsFunc(health.Checks, isShortage):
-	case planner.HasUnhealthyGPUs(e.node):
+	case faults.HasUnhealthyGPUs(e.node):
 		e.link("gpus", "", "", "the device plugin has marked GPUs unhealthy, and does not check them again until it restarts")
 	default:
 		e.link("gpus", "", "", "the device plugin has marked no GPU unhealthy, so its configuration probably leaves some out")
@@ -87,8 +86,8 @@ func (e *nodeExplainer) explainShortage() {
 }
 
 // stoppedDRADriver returns the driver whose absence leaves a node without GPUs to offer, or "".
-func stoppedDRADriver(h maintenance.Health) string {
-	if !h.Reporting || !planner.HasWithdrawnGPUs(h.Node, h.Host) {
+func stoppedDRADriver(h faults.Health) string {
+	if !h.Reporting || !faults.HasWithdrawnGPUs(h.Node, h.Host) {
 		return ""
 	}
 	return h.Host.Status.StoppedDRADriver

@@ -10,12 +10,12 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/decide/faults"
 	"github.com/fettle-dev/fettle/internal/decide/hoststatus"
 	"github.com/fettle-dev/fettle/internal/decide/maintenance"
 	"github.com/fettle-dev/fettle/internal/decide/parts"
 	"github.com/fettle-dev/fettle/internal/decide/repair"
 	"github.com/fettle-dev/fettle/internal/decide/ticket"
-	"github.com/fettle-dev/fettle/internal/decide/view"
 	"github.com/fettle-dev/fettle/internal/reasons/builtin"
 )
 
@@ -193,12 +193,12 @@ func hasHardwareFault(node *corev1.Node) bool {
 }
 
 // healthOf returns the zero value if the Node does not exist.
-func (o *Objects) healthOf(name string) maintenance.Health {
+func (o *Objects) healthOf(name string) faults.Health {
 	node := find(o.Nodes, name)
 	if node == nil {
-		return maintenance.Health{}
+		return faults.Health{}
 	}
-	return view.Health(node, find(o.Hosts, name))
+	return faults.Of(node, find(o.Hosts, name))
 }
 
 // Ticket returns the ticket of a node name. If only is not empty, it is about the Maintenance of that name.
@@ -213,14 +213,14 @@ func (o *Objects) Ticket(node, only string, hints Hints) Ticket {
 	onThisNode := func(m *fettlev1alpha1.Maintenance) bool { return isAbout(m, health.Node) }
 	if health.Node != nil && len(subjects) > 0 && !slices.ContainsFunc(subjects, onThisNode) {
 		t.Warnings = append(t.Warnings, "another Node now has this name, and can be another host; this ticket is about the deleted one")
-		health = maintenance.Health{}
+		health = faults.Health{}
 	}
 	for _, m := range history {
 		switch {
 		case slices.Contains(subjects, m):
 			t.Faults = append(t.Faults, o.incidentOf(m, health))
 		case hasFault(m) && (only == "" || len(t.Faults) == 0):
-			t.EarlierFaults = append(t.EarlierFaults, o.incidentOf(m, maintenance.Health{}))
+			t.EarlierFaults = append(t.EarlierFaults, o.incidentOf(m, faults.Health{}))
 		}
 	}
 	for _, m := range slices.Backward(subjects) {
@@ -275,7 +275,7 @@ func endedWithNode(m *fettlev1alpha1.Maintenance) bool {
 
 // ticketSubjects returns the Maintenances that a ticket is about: the open ones, or else the last of a deleted Node. The fault of a
 // new Node with the same name goes before those.
-func (o *Objects) ticketSubjects(health maintenance.Health, history []*fettlev1alpha1.Maintenance, only string) []*fettlev1alpha1.Maintenance {
+func (o *Objects) ticketSubjects(health faults.Health, history []*fettlev1alpha1.Maintenance, only string) []*fettlev1alpha1.Maintenance {
 	if only != "" {
 		return Where(history, func(m *fettlev1alpha1.Maintenance) bool { return m.Name == only })
 	}
@@ -299,7 +299,7 @@ func (o *Objects) ticketSubjects(health maintenance.Health, history []*fettlev1a
 }
 
 // incidentOf describes the fault of a Maintenance. For an open one without evidence, it reads the health, which may be zero.
-func (o *Objects) incidentOf(m *fettlev1alpha1.Maintenance, health maintenance.Health) Incident {
+func (o *Objects) incidentOf(m *fettlev1alpha1.Maintenance, health faults.Health) Incident {
 	m = maintenance.WithoutSilenced(m, health)
 	s := SummarizeMaintenance(m)
 	fault := cmp.Or(s.Fault, &fettlev1alpha1.Trigger{})
@@ -340,7 +340,7 @@ func (t *Ticket) identify(e *fettlev1alpha1.Evidence) {
 }
 
 // addCurrent adds what the Node and the Host show now.
-func (o *Objects) addCurrent(t *Ticket, health maintenance.Health, history []*fettlev1alpha1.Maintenance) {
+func (o *Objects) addCurrent(t *Ticket, health faults.Health, history []*fettlev1alpha1.Maintenance) {
 	summary := o.summarizeNode(health.Node, health.Host, nil, history)
 	t.State = summary.Verdict
 	t.Open = summary.TakesPods
@@ -364,7 +364,7 @@ func (o *Objects) addCurrent(t *Ticket, health maintenance.Health, history []*fe
 	}
 }
 
-func shortagesOf(health maintenance.Health) []fettlev1alpha1.DeviceShortage {
+func shortagesOf(health faults.Health) []fettlev1alpha1.DeviceShortage {
 	if health.Host == nil || health.Host.Status.Health == nil {
 		return nil
 	}

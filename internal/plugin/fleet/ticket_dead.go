@@ -6,7 +6,7 @@ import (
 	"time"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
-	"github.com/fettle-dev/fettle/internal/decide/maintenance"
+	"github.com/fettle-dev/fettle/internal/decide/faults"
 	"github.com/fettle-dev/fettle/internal/decide/ticket"
 )
 
@@ -14,7 +14,7 @@ import (
 const downNodeFix = "check the host's power, console and network through its BMC or the cloud provider"
 
 // deadSince is ticket.DeadSince. It is zero without the Maintenances, because one of them may have taken the node out.
-func (o *Objects) deadSince(health maintenance.Health, history []*fettlev1alpha1.Maintenance) time.Time {
+func (o *Objects) deadSince(health faults.Health, history []*fettlev1alpha1.Maintenance) time.Time {
 	if o.RepairsUnread != nil {
 		return time.Time{}
 	}

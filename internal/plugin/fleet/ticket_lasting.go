@@ -4,13 +4,13 @@ import (
 	"slices"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
-	"github.com/fettle-dev/fettle/internal/decide/maintenance"
+	"github.com/fettle-dev/fettle/internal/decide/faults"
 	"github.com/fettle-dev/fettle/internal/decide/parts"
 	"github.com/fettle-dev/fettle/internal/decide/ticket"
 )
 
 // lastingFaults is ticket.Lasting. It is empty without the Maintenances, as in deadSince.
-func (o *Objects) lastingFaults(health maintenance.Health, history []*fettlev1alpha1.Maintenance) []fettlev1alpha1.HostCheck {
+func (o *Objects) lastingFaults(health faults.Health, history []*fettlev1alpha1.Maintenance) []fettlev1alpha1.HostCheck {
 	if o.RepairsUnread != nil {
 		return nil
 	}
@@ -18,7 +18,7 @@ func (o *Objects) lastingFaults(health maintenance.Health, history []*fettlev1al
 }
 
 // addLasting makes the result of lastingFaults the open faults of a node.
-func (t *Ticket) addLasting(faults []fettlev1alpha1.HostCheck, health maintenance.Health, history []*fettlev1alpha1.Maintenance) {
+func (t *Ticket) addLasting(faults []fettlev1alpha1.HostCheck, health faults.Health, history []*fettlev1alpha1.Maintenance) {
 	t.FaultySince = faults[0].Since.Time
 	t.WaitsFor = awaitsTechnician
 	if treatmentOf(history).mayWaitInVain(faults[0].Reason) {

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/decide/faults"
 	"github.com/fettle-dev/fettle/internal/decide/maintenance"
 	"github.com/fettle-dev/fettle/internal/decide/parts"
 )
@@ -36,7 +37,7 @@ func PartsNamed(all []fettlev1alpha1.Part, subjects ...string) []fettlev1alpha1.
 
 // openFaults returns the saved faults that are not repaired, and those that the node reports now. A reboot can hide a saved
 // fault, so that stays until its part is replaced, or a release fails and the node reports why. health may be zero.
-func (o *Objects) openFaults(health maintenance.Health, quarantines []*fettlev1alpha1.Maintenance) (open []OpenFault) {
+func (o *Objects) openFaults(health faults.Health, quarantines []*fettlev1alpha1.Maintenance) (open []OpenFault) {
 	var current []OpenFault
 	for _, m := range quarantines {
 		s := &m.Status
@@ -72,7 +73,7 @@ func (o *Objects) openFaults(health maintenance.Health, quarantines []*fettlev1a
 }
 
 // reportedFaults returns the checks that match the rule of a quarantine, and those that keep pods off its node. A check can be both.
-func (o *Objects) reportedFaults(health maintenance.Health, m *fettlev1alpha1.Maintenance) (all []OpenFault) {
+func (o *Objects) reportedFaults(health faults.Health, m *fettlev1alpha1.Maintenance) (all []OpenFault) {
 	own := maintenance.Collect(health, maintenance.RepairOfFault(m), o.Now).Faults
 	for _, c := range slices.Concat(own, maintenance.Collect(health, nil, o.Now).Faults) {
 		all = append(all, OpenFault{c.Reason, withoutReplaced(parts.Named(health.Hardware(), c.Subjects), m), c.Subjects})

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/decide/faults"
 	"github.com/fettle-dev/fettle/internal/decide/maintenance"
 	"github.com/fettle-dev/fettle/internal/plugin/roles"
 	"github.com/fettle-dev/fettle/internal/reasons"
@@ -93,7 +94,7 @@ func oncePerPart(faults []OpenFault) (kept []OpenFault) {
 }
 
 // addFaultCommands adds the commands that end the faults which the node reports now.
-func (t *Ticket) addFaultCommands(health maintenance.Health, history []*fettlev1alpha1.Maintenance, hints Hints) {
+func (t *Ticket) addFaultCommands(health faults.Health, history []*fettlev1alpha1.Maintenance, hints Hints) {
 	for _, f := range silenceable(health, history) {
 		t.SilenceCommands = append(t.SilenceCommands, hints.Silence([]string{t.Node}, f.Reason, f.Part))
 	}

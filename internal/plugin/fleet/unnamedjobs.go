@@ -12,6 +12,7 @@ import (
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/decide/eviction"
+	"github.com/fettle-dev/fettle/internal/decide/faults"
 	"github.com/fettle-dev/fettle/internal/decide/maintenance"
 	"github.com/fettle-dev/fettle/internal/decide/nodemeta"
 	"github.com/fettle-dev/fettle/internal/decide/ticket"
@@ -131,9 +132,9 @@ func (w longWait) goOnWithout(node string, pods []eviction.Remaining, hints Hint
 	switch m := w.work; {
 	case m == nil:
 	case m.Spec.Repair != nil && (m.Quarantines() || !maintenance.LeadsToReboot(m) && !m.Spec.WhenIdle):
-		return hints.Plugin("hold", node, "--reason="+maintenance.FaultName(maintenance.FaultOf(m)), "--urgent")
+		return hints.Plugin("hold", node, "--reason="+faults.Name(maintenance.FaultOf(m)), "--urgent")
 	case m.Spec.Repair != nil:
-		return hints.Plugin("reboot", node, "--reason="+maintenance.FaultName(maintenance.FaultOf(m)), "--urgent")
+		return hints.Plugin("reboot", node, "--reason="+faults.Name(maintenance.FaultOf(m)), "--urgent")
 	case len(m.Spec.Steps) == 1 && (m.Spec.Steps[0].Reboot != nil || m.Spec.Steps[0].Hold != nil):
 		return hints.Plugin(string(m.Spec.Steps[0].Action()), node, "--reason="+m.Spec.Reason, "--urgent")
 	}

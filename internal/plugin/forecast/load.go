@@ -14,6 +14,7 @@ import (
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/decide/breaker"
 	"github.com/fettle-dev/fettle/internal/decide/eviction"
+	"github.com/fettle-dev/fettle/internal/decide/faults"
 	"github.com/fettle-dev/fettle/internal/decide/maintenance"
 	"github.com/fettle-dev/fettle/internal/decide/planner"
 	"github.com/fettle-dev/fettle/internal/decide/repair"
@@ -198,7 +199,7 @@ func (s *simulation) add(before *nodewrightv1alpha1.NodeWright, w *view.NodeWrig
 
 func (s *simulation) stateOf(node *corev1.Node) view.NodeState {
 	host := s.hosts[node.Name]
-	absent := !view.Health(node, host).Reporting
+	absent := !faults.Of(node, host).Reporting
 	state := view.NodeState{Node: node, History: s.history[node.Name], AgentAbsent: absent, AgentSilent: absent && host != nil}
 	if work := s.hostWorks[node.Name]; work != nil && work.Spec.NodeUID == node.UID {
 		state.Work = work

@@ -10,11 +10,11 @@ import (
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	readinessv1alpha1 "github.com/fettle-dev/fettle/api/readiness/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/decide/faults"
 	"github.com/fettle-dev/fettle/internal/decide/maintenance"
 	"github.com/fettle-dev/fettle/internal/decide/nodemeta"
 	"github.com/fettle-dev/fettle/internal/decide/planner"
 	"github.com/fettle-dev/fettle/internal/decide/taints"
-	"github.com/fettle-dev/fettle/internal/decide/view"
 )
 
 const gpuAddress = "0000:9d:00.0"
@@ -111,8 +111,8 @@ func (s *simulation) repairPart(i int, check fettlev1alpha1.HostCheck, rule stri
 	m.Spec.Repair.Rule = rule
 	m.Spec.Repair.When = []fettlev1alpha1.FaultMatch{{Reasons: []string{check.Reason}}}
 	m.Status.Trigger = &fettlev1alpha1.Trigger{Check: check.Check, Reason: check.Reason, Message: check.Message, Subjects: check.Subjects, Since: ago(14 * time.Minute)}
-	m.Spec.Reason = maintenance.Describe(m.Status.Trigger)
-	m.Status.Evidence = maintenance.Collect(view.Health(node, &s.Hosts[i]), m.Spec.Repair, s.Now)
+	m.Spec.Reason = faults.Describe(m.Status.Trigger)
+	m.Status.Evidence = maintenance.Collect(faults.Of(node, &s.Hosts[i]), m.Spec.Repair, s.Now)
 	node.Spec.Unschedulable = true
 	metav1.SetMetaDataAnnotation(&node.ObjectMeta, fettlev1alpha1.MaintenanceAnnotation, m.Name)
 	metav1.SetMetaDataAnnotation(&node.ObjectMeta, nodemeta.CordonRecord, "true")

@@ -12,7 +12,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
-	"github.com/fettle-dev/fettle/internal/decide/harm"
+	"github.com/fettle-dev/fettle/internal/decide/faults"
 	"github.com/fettle-dev/fettle/internal/decide/racks"
 	"github.com/fettle-dev/fettle/internal/decide/record"
 	"github.com/fettle-dev/fettle/test/browser"
@@ -71,7 +71,7 @@ func failedRack() *simulation {
 	for i := range s.Nodes {
 		m := s.awaitTechnician(i, portLost, time.Hour)
 		metav1.SetMetaDataAnnotation(&s.Nodes[i].ObjectMeta, racks.Annotation, rackLabel+"=rack-01")
-		metav1.SetMetaDataAnnotation(&m.ObjectMeta, fettlev1alpha1.SharedCauseAnnotation, record.Encode(harm.Onset{Since: s.Now.Add(-time.Hour)}))
+		metav1.SetMetaDataAnnotation(&m.ObjectMeta, fettlev1alpha1.SharedCauseAnnotation, record.Encode(faults.Onset{Since: s.Now.Add(-time.Hour)}))
 	}
 	return s
 }

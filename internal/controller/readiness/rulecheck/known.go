@@ -6,7 +6,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
-	"github.com/fettle-dev/fettle/internal/decide/planner"
+	"github.com/fettle-dev/fettle/internal/decide/faults"
 )
 
 // ReportsAnnotation is a DaemonSet annotation with a comma-separated list of the node condition types that its pods
@@ -32,7 +32,7 @@ var knownReporters = []knownReporter{
 		"FrequentKubeletRestart", "FrequentContainerdRestart", "FrequentDockerRestart", "FrequentUnregisterNetDevice",
 		"KubeletUnhealthy", "ContainerRuntimeUnhealthy", "KubeProxyUnhealthy", "NTPProblem",
 	}},
-	{images: []string{"eks-node-monitoring-agent"}, types: planner.EKSConditions},
+	{images: []string{"eks-node-monitoring-agent"}, types: faults.EKSConditions},
 	{images: []string{"calico/node", "flannel", "cilium/cilium"}, types: []string{string(corev1.NodeNetworkUnavailable)}},
 	{images: []string{"node-readiness-reporter"}, env: "CONDITION_TYPE"},
 }

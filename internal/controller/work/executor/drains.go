@@ -12,6 +12,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/controller/work/drain"
 	"github.com/fettle-dev/fettle/internal/decide/eviction"
 	"github.com/fettle-dev/fettle/internal/decide/maintenance"
+	"github.com/fettle-dev/fettle/internal/decide/nodemeta"
 	"github.com/fettle-dev/fettle/internal/decide/planner"
 	"github.com/fettle-dev/fettle/internal/decide/view"
 )
@@ -179,7 +180,7 @@ func (r *nodeReconciler) evictableNode(ctx context.Context) *corev1.Node {
 	}
 	node, err := r.o.Nodes.LatestNode(ctx, r.node.Name)
 	gone := err != nil || node == nil || node.UID != r.node.UID
-	if gone || view.ForeignSign(node) != "" {
+	if gone || nodemeta.ForeignSign(node) != "" {
 		return nil
 	}
 	return node

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/decide/faults"
 	"github.com/fettle-dev/fettle/internal/decide/maintenance"
-	"github.com/fettle-dev/fettle/internal/decide/view"
 )
 
 // requestPollInterval is the time between reads of an external request. Its kind is not known in advance, so it is not watched.
@@ -37,7 +37,7 @@ func (r *nodeReconciler) syncExternalRequests(ctx context.Context, m *fettlev1al
 // removeSucceededRequest deletes a request that has succeeded, once the node is Ready. Fence Agents Remediation keeps its taint until
 // then, and the verification may need pods that do not tolerate it.
 func (r *nodeReconciler) removeSucceededRequest(ctx context.Context, m *fettlev1alpha1.Maintenance, step int32) error {
-	if r.node == nil || !view.IsReady(r.node) {
+	if r.node == nil || !faults.IsReady(r.node) {
 		return nil
 	}
 	running, err := r.o.External.RemoveIfSucceeded(ctx, m, step)

@@ -43,7 +43,7 @@ func (e *Executor) DesiredMetadata(node *corev1.Node) nodemeta.Desired {
 		want = rolloutMetadata(s, entries)
 	}
 	lease, _ := e.o.Leases.Foreign(node.Name, time.Now())
-	want.Foreign = lease != "" || view.ForeignSign(node) != ""
+	want.Foreign = lease != "" || nodemeta.ForeignSign(node) != ""
 	want.Rack = e.o.Ledger.RackCordon(node)
 	want.Maintenance, want.Disruption = e.maintenanceMetadata(s, node, entries)
 	return want

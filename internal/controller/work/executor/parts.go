@@ -9,18 +9,18 @@ import (
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/controller/events"
+	"github.com/fettle-dev/fettle/internal/decide/faults"
 	"github.com/fettle-dev/fettle/internal/decide/maintenance"
 	"github.com/fettle-dev/fettle/internal/decide/parts"
-	"github.com/fettle-dev/fettle/internal/decide/view"
 )
 
 // liveHealth reads the whole Host of a node from the API server.
-func (r *nodeReconciler) liveHealth(ctx context.Context, node *corev1.Node) (maintenance.Health, error) {
+func (r *nodeReconciler) liveHealth(ctx context.Context, node *corev1.Node) (faults.Health, error) {
 	host := &fettlev1alpha1.Host{}
 	if err := r.o.Live.Get(ctx, client.ObjectKey{Name: node.Name}, host); client.IgnoreNotFound(err) != nil {
-		return maintenance.Health{}, fmt.Errorf("read Host %s: %w", node.Name, err)
+		return faults.Health{}, fmt.Errorf("read Host %s: %w", node.Name, err)
 	}
-	return view.Health(node, host), nil
+	return faults.Of(node, host), nil
 }
 
 // saveEvidence adds the evidence to the next status of a Maintenance, if that needs any. The caches lack most of it.

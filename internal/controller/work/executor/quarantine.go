@@ -16,6 +16,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/controller/work/drain"
 	"github.com/fettle-dev/fettle/internal/controller/work/ledger"
 	"github.com/fettle-dev/fettle/internal/decide/eviction"
+	"github.com/fettle-dev/fettle/internal/decide/faults"
 	"github.com/fettle-dev/fettle/internal/decide/hoststatus"
 	"github.com/fettle-dev/fettle/internal/decide/maintenance"
 	"github.com/fettle-dev/fettle/internal/decide/nodemeta"
@@ -115,7 +116,7 @@ type hostDigest struct {
 	unreleased bool
 }
 
-func digestOf(live maintenance.Health) hostDigest {
+func digestOf(live faults.Health) hostDigest {
 	return hostDigest{version: versionOf(live.Host), hardware: live.Hardware(), unreleased: hoststatus.ReleasePatch(live.Host) != nil}
 }
 

@@ -11,6 +11,7 @@ import (
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/controller/work/env"
 	"github.com/fettle-dev/fettle/internal/controller/work/ledger"
+	"github.com/fettle-dev/fettle/internal/decide/faults"
 	"github.com/fettle-dev/fettle/internal/decide/nodemeta"
 	"github.com/fettle-dev/fettle/internal/decide/planner"
 	"github.com/fettle-dev/fettle/internal/decide/view"
@@ -82,7 +83,7 @@ func (e *Executor) reconcileNode(ctx context.Context, name string) (time.Duratio
 		return 0, err
 	}
 	t := &nodeReconciler{o: &e.o, executor: e, snapshot: snapshot, node: node, work: work, unreported: unreported, now: time.Now()}
-	t.host = view.Health(node, e.o.CachedHost(ctx, name)).Host
+	t.host = faults.Of(node, e.o.CachedHost(ctx, name)).Host
 	t.self = t.guarded(node)
 	t.members, err = t.otherMembers(ctx)
 	if err != nil {

@@ -1,4 +1,4 @@
-package planner
+package faults
 
 import (
 	"slices"
@@ -29,7 +29,7 @@ var EKSConditions = []string{"AcceleratedHardwareReady", "ContainerRuntimeReady"
 // HealthyStatus returns the healthy status of a condition type, or "" if that is not known.
 func HealthyStatus(kind string) corev1.ConditionStatus {
 	switch {
-	case mustExist(kind), slices.Contains(EKSConditions, kind):
+	case MustExist(kind), slices.Contains(EKSConditions, kind):
 		return corev1.ConditionTrue
 	case slices.Contains(ProblemConditions, kind):
 		return corev1.ConditionFalse
@@ -37,8 +37,8 @@ func HealthyStatus(kind string) corev1.ConditionStatus {
 	return ""
 }
 
-// mustExist reports whether a gate that names a condition type waits for it. Other reporters may run on only some nodes.
-func mustExist(kind string) bool {
+// MustExist reports whether a gate that names a condition type waits for it. Other reporters may run on only some nodes.
+func MustExist(kind string) bool {
 	return kind == string(corev1.NodeReady) || strings.HasPrefix(kind, fettlev1alpha1.ConditionPrefix)
 }
 
@@ -46,15 +46,4 @@ func mustExist(kind string) bool {
 func Unhealthy(kind string, status corev1.ConditionStatus) bool {
 	healthy := HealthyStatus(kind)
 	return status == corev1.ConditionUnknown || healthy != "" && status != healthy
-}
-
-// healthRank ranks the status of a condition whose healthy status is known. Higher is healthier.
-func healthRank(kind, status string) int {
-	switch corev1.ConditionStatus(status) {
-	case HealthyStatus(kind):
-		return 2
-	case corev1.ConditionTrue, corev1.ConditionFalse:
-		return 0
-	}
-	return 1
 }
