@@ -6,7 +6,7 @@ import (
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/controller/liveness/silence"
 	"github.com/fettle-dev/fettle/internal/controller/nodestore"
-	"github.com/fettle-dev/fettle/internal/decide/view"
+	"github.com/fettle-dev/fettle/internal/decide/ticket"
 )
 
 // agentNodes describes Nodes to the liveness monitor.
@@ -19,7 +19,7 @@ type agentNodes struct {
 // isSetAside reports whether a node is known to have been taken out of service on purpose.
 func (a agentNodes) isSetAside(name string) bool {
 	node := nodestore.Get(a.store, name)
-	return node != nil && view.IsSetAside(node, a.maintenances(name)) && a.hasSynced()
+	return node != nil && ticket.IsSetAside(node, a.maintenances(name)) && a.hasSynced()
 }
 
 // hasAgentConditions reports whether a node may have conditions that would change if its agent became silent.

@@ -9,20 +9,21 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	"github.com/fettle-dev/fettle/internal/decide/harm"
 	"github.com/fettle-dev/fettle/internal/decide/view"
 )
 
 // Failures returns what is recorded about the current packages of a NodeWright.
-func (m *Manager) Failures(ctx context.Context, w *view.NodeWright) (view.Failures, error) {
+func (m *Manager) Failures(ctx context.Context, w *view.NodeWright) (harm.Failures, error) {
 	stored, err := m.configs.get(ctx, view.FailuresName(w.Object.Name))
 	return view.FailuresIn(stored, w), err
 }
 
 // RecordFailures writes the record if it has changed. Only an empty one belongs to the NodeWright and is deleted with it.
-func (m *Manager) RecordFailures(ctx context.Context, w *view.NodeWright, f view.Failures) error {
+func (m *Manager) RecordFailures(ctx context.Context, w *view.NodeWright, f harm.Failures) error {
 	wanted := &corev1.ConfigMap{
 		ObjectMeta: metav1.ObjectMeta{Namespace: m.o.Namespace, Name: view.FailuresName(w.Object.Name), Labels: labelsOf(w.Object)},
-		Data:       f.Data(),
+		Data:       view.FailuresData(f),
 	}
 	stored, err := m.configs.get(ctx, wanted.Name)
 	if err != nil || maps.Equal(cmp.Or(stored, &corev1.ConfigMap{}).Data, wanted.Data) {
@@ -35,7 +36,7 @@ func (m *Manager) RecordFailures(ctx context.Context, w *view.NodeWright, f view
 		return fmt.Errorf("record the failures of NodeWright %s in ConfigMap %s: %w", w.Object.Name, wanted.Name, err)
 	}
 	m.configs.written.Put(wanted)
-	if !view.SameHalts(view.HaltedIn(stored), f.Harm.Halted) {
+	if !harm.SameHalts(view.HaltedIn(stored), f.Harm.Halted) {
 		m.o.Triggers.InvalidateSnapshot()
 	}
 	return nil

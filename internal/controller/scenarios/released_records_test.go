@@ -19,6 +19,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/controller"
 	"github.com/fettle-dev/fettle/internal/decide/capacity"
 	"github.com/fettle-dev/fettle/internal/decide/faults"
+	"github.com/fettle-dev/fettle/internal/decide/harm"
 	"github.com/fettle-dev/fettle/internal/decide/hoststatus"
 	"github.com/fettle-dev/fettle/internal/decide/maintenance"
 	"github.com/fettle-dev/fettle/internal/decide/nodemeta"
@@ -27,7 +28,6 @@ import (
 	"github.com/fettle-dev/fettle/internal/decide/record"
 	"github.com/fettle-dev/fettle/internal/decide/status"
 	"github.com/fettle-dev/fettle/internal/decide/taints"
-	"github.com/fettle-dev/fettle/internal/decide/view"
 	plugin "github.com/fettle-dev/fettle/internal/plugin/fleet"
 	"github.com/fettle-dev/fettle/test/await"
 	"github.com/fettle-dev/fettle/test/fleet"
@@ -196,7 +196,7 @@ func TestReleasedGapsAndHarmOpenWhole(t *testing.T) {
 	assertOpens[observed.Gaps](t, releasedObjects(t, commit, "leases")[0].GetAnnotations()["fettle.dev/unobserved"])
 	var configMaps corev1.ConfigMapList
 	readStored(t, commit+"/configmaps.yaml", &configMaps)
-	assertOpens[view.Failures](t, configMaps.Items[0].Data["failures.json"])
+	assertOpens[harm.Failures](t, configMaps.Items[0].Data["failures.json"])
 }
 
 func TestReleasedTaintKeepsItsOwner(t *testing.T) {

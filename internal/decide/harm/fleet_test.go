@@ -1,6 +1,8 @@
 package harm
 
 import (
+	"maps"
+	"slices"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
@@ -71,7 +73,7 @@ func fleetAt(now time.Duration, nodes map[string]testNode) *Fleet {
 	}
 	return &Fleet{
 		Now:   returned.Add(now),
-		Nodes: func() map[string]*corev1.Node { return objects },
+		Nodes: slices.Collect(maps.Values(objects)),
 		Health: func(n *corev1.Node) faults.Health {
 			return faults.Health{Node: n, Checks: nodes[n.Name].checks, Reporting: !nodes[n.Name].silent}
 		},
@@ -95,7 +97,7 @@ func rebooted(urgency fettlev1alpha1.Urgency, ended time.Duration) []*fettlev1al
 
 // findLate returns the late fault of the node "n".
 func findLate(f *Fleet, known ...fettlev1alpha1.KnownFault) Record {
-	r, _ := f.FindLate(f.Nodes()["n"], started, returned, known)
+	r, _ := f.FindLate(f.Node("n"), started, returned, known)
 	return r
 }
 

@@ -1,5 +1,5 @@
-// Package harm decides which nodes work has harmed, and when that halts the work. Rollouts, requests and repairs share it. Its
-// inputs are the nodes, their health and their Maintenances. It does no I/O.
+// Package harm decides which nodes work has harmed, and when that halts the work. Rollouts, requests and repairs share it. It
+// also keeps the record of a rollout's failures. Its inputs are a Fleet and a Spec. It does no I/O, and does not import view.
 package harm
 
 import (

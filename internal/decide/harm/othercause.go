@@ -33,7 +33,8 @@ func (f *Fleet) nodesWith(fault faults.Fault) []faultyNode {
 
 func (f *Fleet) indexFaults() map[faults.Fault][]faultyNode {
 	byFault := map[faults.Fault][]faultyNode{}
-	for name, node := range f.Nodes() {
+	for _, node := range f.Nodes {
+		name := node.Name
 		began := map[faults.Fault][]time.Time{}
 		for _, o := range f.onsets(node) {
 			began[o.Fault] = append(began[o.Fault], o.Since)

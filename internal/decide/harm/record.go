@@ -51,37 +51,6 @@ func (r Record) Describe() string {
 	return r.Reason
 }
 
-// Worker is who works on a node.
-type Worker uint8
-
-const (
-	// NoWorker means that the node is in service.
-	NoWorker Worker = iota
-	// Others are people and other controllers. Their work explains every fault except those of GPU hardware, which they may have
-	// noticed before the agent.
-	Others
-	// Fettle has a health gate for the faults during its own work.
-	Fettle
-)
-
-// Fleet is the present state of the nodes. It serves one pass, in one goroutine.
-type Fleet struct {
-	Now time.Time
-	// Gate is the health gate, or nil for the default. What it ignores is no harm.
-	Gate *fettlev1alpha1.HealthGate
-	// Nodes returns all nodes by name.
-	Nodes   func() map[string]*corev1.Node
-	Health  func(*corev1.Node) faults.Health
-	History func(node string) []*fettlev1alpha1.Maintenance
-	// Plans returns the entries of a node's HostWork.
-	Plans func(node string) []fettlev1alpha1.PlannedWork
-	// Worker returns who works on a node.
-	Worker func(*corev1.Node) Worker
-
-	// byFault is nil until the first call of nodesWith.
-	byFault map[faults.Fault][]faultyNode
-}
-
 // Watches reports whether a node that has returned at a time, which may be zero, is checked for late faults.
 func (f *Fleet) Watches(returned time.Time) bool { return f.Now.Sub(returned) < RecentTime }
 
@@ -145,7 +114,7 @@ type Cause struct {
 
 // Update returns the present version of a node's record. keep is false once that of a late fault is no longer needed.
 func (f *Fleet) Update(name string, r Record, c Cause) (_ Record, keep bool) {
-	node := f.Nodes()[name]
+	node := f.Node(name)
 	gone := node == nil || node.CreationTimestamp.After(r.Since)
 	if r.Recovered {
 		if gone || !f.hasRelapsed(node, r) {

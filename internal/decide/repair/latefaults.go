@@ -79,7 +79,7 @@ func (f Fleet) lateFaultAfter(m *fettlev1alpha1.Maintenance, nodes *harm.Fleet, 
 
 // findLateFault returns a fault that the node of a Maintenance has got since that started.
 func findLateFault(m *fettlev1alpha1.Maintenance, nodes *harm.Fleet, returned time.Time) (_ harm.Record, found bool) {
-	node := nodes.Nodes()[m.Spec.NodeName]
+	node := nodes.Node(m.Spec.NodeName)
 	if node == nil || node.UID != m.Status.NodeUID {
 		return harm.Record{}, false
 	}

@@ -8,8 +8,7 @@ import (
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/decide/faults"
 	"github.com/fettle-dev/fettle/internal/decide/spread"
-	"github.com/fettle-dev/fettle/internal/decide/view"
-	"github.com/fettle-dev/fettle/internal/reasons/builtin"
+	"github.com/fettle-dev/fettle/internal/decide/storms"
 )
 
 // Group names the tickets that belong in one notification: those of a Rack, of a storm, of an incident, or of the nodes that died in
@@ -40,31 +39,24 @@ func (f Fleet) joinShared(all []Ticket, health map[string]faults.Health, now tim
 	if len(byFault) == 0 {
 		return
 	}
+	fleet := storms.Fleet{
+		Now:     now,
+		Host:    func(node string) *fettlev1alpha1.Host { return health[node].Host },
+		History: func(node string) []*fettlev1alpha1.Maintenance { return f.History[node] },
+	}
+	for i := range f.Nodes {
+		fleet.Nodes = append(fleet.Nodes, &f.Nodes[i])
+	}
 	for fault, tickets := range byFault {
 		onsets := onsetsOf(fault, health)
 		joinIncidents(tickets, onsets)
-		if builtin.Reason(fault.Reason).WithholdsGPUs && isStormOfGPUs(len(onsets), health) { // it closes no node, so Storms omits it
+		if storms.OfDevicePlugin(fleet, fault, len(onsets)) {
 			share(tickets, onsets[0].began)
 		}
 	}
-	cluster := view.Cluster{Now: now, Snapshot: &view.Snapshot{}}
-	for i := range f.Nodes {
-		cluster.Nodes = append(cluster.Nodes, &f.Nodes[i])
-	}
-	host := func(node string) *fettlev1alpha1.Host { return health[node].Host }
-	for _, storm := range cluster.Storms(host, func(node string) []*fettlev1alpha1.Maintenance { return f.History[node] }) {
+	for _, storm := range storms.Find(fleet) {
 		share(slices.DeleteFunc(slices.Clone(byFault[storm.Fault]), func(t *Ticket) bool { return !t.isInPool(storm.GPUPool) }), storm.First())
 	}
-}
-
-func isStormOfGPUs(nodes int, health map[string]faults.Health) bool {
-	pool := 0
-	for _, h := range health {
-		if spread.InGPUPool(h.Node, h.Host) {
-			pool++
-		}
-	}
-	return spread.Tally{"": nodes}.IsStorm(pool)
 }
 
 func (t *Ticket) isInPool(gpus bool) bool {

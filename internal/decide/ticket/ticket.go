@@ -13,7 +13,6 @@ import (
 	"github.com/fettle-dev/fettle/internal/decide/faults"
 	"github.com/fettle-dev/fettle/internal/decide/maintenance"
 	"github.com/fettle-dev/fettle/internal/decide/repair"
-	"github.com/fettle-dev/fettle/internal/decide/view"
 )
 
 // ReasonDead is the reason of a node whose kubelet and agent are silent.
@@ -122,7 +121,7 @@ func ofFault(c fettlev1alpha1.HostCheck, h faults.Health, history []*fettlev1alp
 
 // DeadSince returns since when a node is silent if it has a ticket for that, or else zero. A quarantined node has its own ticket.
 func DeadSince(h faults.Health, history []*fettlev1alpha1.Maintenance, now time.Time) time.Time {
-	at, found := view.DeadTicketAt(h, history, now)
+	at, found := DeadAt(h, history, now)
 	if !found || now.Before(at) || slices.ContainsFunc(history, (*fettlev1alpha1.Maintenance).Quarantines) {
 		return time.Time{}
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/decide/harm"
 	"github.com/fettle-dev/fettle/internal/decide/planner"
 	"github.com/fettle-dev/fettle/internal/decide/repair"
+	"github.com/fettle-dev/fettle/internal/decide/storms"
 )
 
 // Sources is the input of Build.
@@ -27,10 +28,10 @@ type Sources struct {
 
 // RolloutState is the progress of one NodeWright.
 type RolloutState struct {
-	Rows []Row
+	Rows []planner.Row
 	// Batches is the recorded state by compartment.
 	Batches  map[string]planner.Batches
-	Failures Failures
+	Failures harm.Failures
 	Halt     harm.Halt
 }
 
@@ -46,14 +47,14 @@ type Built struct {
 // Build returns the input of planner.Admit, for the controller's pass and for a forecast.
 func (c *Cluster) Build(s Sources) Built {
 	history := func(node string) []*fettlev1alpha1.Maintenance { return s.History[node] }
-	storms := sync.OnceValue(func() []Storm { return c.Storms(s.Host, history) })
+	found := sync.OnceValue(func() []storms.Storm { return storms.Find(c.stormFleet(s.Host, history)) })
 	b := Built{Fleet: c.Fleet(s.StillAdmitted)}
 	for i, state := range s.Rollouts {
 		w := c.Snapshot.NodeWrights[i]
 		r, regressed := c.Rollout(w, state.Rows, state.Batches, state.Failures)
 		c.addHandovers(w, &r)
-		c.ApplyHalt(&r, state.Failures.Harm, state.Halt)
-		r.Storm = StormAfter(storms, state.Rows, state.Failures.Harm.Resumed)
+		harm.ApplyHalt(c.Nodes, &r, state.Failures.Harm, state.Halt)
+		r.Storm = harm.StormAfter(found, state.Rows, state.Failures.Harm.Resumed)
 		b.Fleet.Rollouts = append(b.Fleet.Rollouts, r)
 		b.Regressed = append(b.Regressed, regressed)
 	}

@@ -16,7 +16,6 @@ import (
 	"sigs.k8s.io/yaml"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
-	"github.com/fettle-dev/fettle/internal/decide/faults"
 	"github.com/fettle-dev/fettle/internal/decide/harm"
 	"github.com/fettle-dev/fettle/internal/decide/planner"
 	"github.com/fettle-dev/fettle/internal/decide/repair"
@@ -173,17 +172,5 @@ func BenchmarkLateFaultsOn5000Nodes(b *testing.B) {
 			}
 			b.ReportMetric(float64(policy.Status.Matching), "faulty")
 		})
-	}
-}
-
-func TestNodesThatFailUnderOneNameHaltARollout(t *testing.T) {
-	var h Harm
-	for i := range harm.Limit {
-		picked := time.Date(2026, time.March, 2, i, 0, 0, 0, time.UTC)
-		failure := faults.Onset{Fault: faults.Fault{Reason: planner.HealthNotRestored}, Since: picked.Add(time.Minute)}
-		h.add(Place{Name: "gpu-1", Picked: picked}, harm.Record{Onset: failure, Final: true}) // as after the deletion of its Node
-	}
-	if halt := harm.Find(h.sequence(&NodeWright{}, nil), harm.Window); len(halt) != harm.Limit {
-		t.Errorf("got a halt for %d nodes, want %d", len(halt), harm.Limit)
 	}
 }

@@ -16,13 +16,13 @@ func TestUnreconciledNodeIsInARolloutOnlyWithEvidence(t *testing.T) {
 	w.Layout.Compartments = []planner.Compartment{{}}
 	idle := &planner.NodeSummary{State: planner.Idle}
 	for name, test := range map[string]struct {
-		row  Row
+		row  planner.Row
 		want bool
 	}{
-		"no evidence":            {Row{Summary: idle}, false},
-		"an open admission":      {Row{Summary: idle, Admitted: true}, true},
-		"a grant":                {Row{Summary: idle, Granted: &Slot{}}, true},
-		"work before the change": {Row{Summary: &planner.NodeSummary{State: planner.Working}}, true},
+		"no evidence":            {planner.Row{Summary: idle}, false},
+		"an open admission":      {planner.Row{Summary: idle, Admitted: true}, true},
+		"a grant":                {planner.Row{Summary: idle, Granted: &planner.Slot{}}, true},
+		"work before the change": {planner.Row{Summary: &planner.NodeSummary{State: planner.Working}}, true},
 	} {
 		test.row.Unknown = true
 		f := &planner.Fleet{Nodes: make([]planner.Node, 1), Rollouts: []planner.Rollout{{Members: []planner.Member{c.Member(w, test.row, 0)}}}}
@@ -39,7 +39,7 @@ func TestUnverifiedWorkMayFixBeforeAndAfterItsAdmission(t *testing.T) {
 	w.Layout.Compartments = []planner.Compartment{{}}
 	for _, state := range []planner.State{planner.Idle, planner.Working} {
 		summary := &planner.NodeSummary{State: state, Baseline: make([]fettlev1alpha1.ConditionBefore, 1)}
-		if !c.Member(w, Row{Summary: summary}, 0).MayFix {
+		if !c.Member(w, planner.Row{Summary: summary}, 0).MayFix {
 			t.Errorf("in the state %v, the node is left to its repair", state)
 		}
 	}

@@ -14,6 +14,7 @@ import (
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/decide/eviction"
+	"github.com/fettle-dev/fettle/internal/decide/harm"
 	"github.com/fettle-dev/fettle/internal/decide/nodelabels"
 	"github.com/fettle-dev/fettle/internal/decide/nodemeta"
 	"github.com/fettle-dev/fettle/internal/decide/planner"
@@ -34,6 +35,8 @@ type NodeWright struct {
 	Layout       planner.Layout
 	// Base is the part of the plan that is the same on every node.
 	Base fettlev1alpha1.PlannedWork
+	// revision is that of Base.
+	revision string
 	// DeferredConfigs lists the packages whose desired config is not active yet.
 	DeferredConfigs []string
 	// Problems holds the reasons why no node may be admitted.
@@ -43,7 +46,7 @@ type NodeWright struct {
 	// PackagesHash identifies the desired packages and versions. See planner.Batches.
 	PackagesHash string
 	// Content has the active configuration, and desired that of the spec.
-	Content, desired Content
+	Content, desired harm.Content
 	// WantsHalted is true if the spec has what has halted before. HaltedBefore is also true until a configuration that has halted is
 	// no longer the active one. Like an invalid spec, it reaches no node.
 	WantsHalted, HaltedBefore bool
@@ -89,7 +92,7 @@ type Source struct {
 	// Batches is the recorded batch state by compartment.
 	Batches map[string]planner.Batches
 	// Halted is the result of HaltedIn.
-	Halted []Content
+	Halted []harm.Content
 	// Uninstallable and Forbidden are copied to the NodeWright.
 	Uninstallable map[string]string
 	Forbidden     string
@@ -129,11 +132,12 @@ func Compile(s Source, previous *NodeWright) *NodeWright {
 	w.Base = buildBasePlan(nw, s.Configs.Active, w.Deleting)
 	w.validate(s.Policy)
 	w.Problems = append(w.Problems, s.Configs.Problems...)
+	w.revision = withRevision(w.Base).Revision
 	w.Content = contentOf(w.Base)
 	w.desired = contentOf(buildBasePlan(nw, DesiredConfigs(nw).Active, w.Deleting))
-	w.WantsHalted = !w.Deleting && slices.ContainsFunc(s.Halted, w.desired.includes)
-	if w.HaltedBefore = w.WantsHalted || !w.Deleting && slices.ContainsFunc(s.Halted, w.Content.includes); w.HaltedBefore {
-		message := "NodeWright " + nw.Name + " has halted before with these versions and this configuration" + resumeHint(nw.Name)
+	w.WantsHalted = !w.Deleting && slices.ContainsFunc(s.Halted, w.desired.Includes)
+	if w.HaltedBefore = w.WantsHalted || !w.Deleting && slices.ContainsFunc(s.Halted, w.Content.Includes); w.HaltedBefore {
+		message := "NodeWright " + nw.Name + " has halted before with these versions and this configuration" + harm.ResumeHint(nw.Name)
 		w.Problems = append(w.Problems, status.Note{Type: status.Halted, Reason: status.NodesHarmed, Message: message})
 	}
 	if w.Deleting { // install results do not apply to the uninstall, and a halt would block deletion forever

@@ -9,6 +9,7 @@ import (
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/decide/harm"
 	"github.com/fettle-dev/fettle/internal/decide/nodemeta"
 	"github.com/fettle-dev/fettle/internal/decide/planner"
 )
@@ -37,7 +38,7 @@ func TestOnlyNewNodesPassTheDefaultLimit(t *testing.T) {
 		w := Compile(Source{Object: &nodewrightv1alpha1.NodeWright{ObjectMeta: metav1.ObjectMeta{CreationTimestamp: metav1.NewTime(now.Add(-tc.rolloutAge))}}}, nil)
 		policy := &fettlev1alpha1.FleetPolicySpec{Disruption: &fettlev1alpha1.DisruptionPolicy{}}
 		c := &Cluster{Now: now, Snapshot: NewSnapshot(policy, nil), Nodes: []*corev1.Node{node}}
-		r, _ := c.Rollout(w, []Row{{Summary: summary}}, nil, Failures{})
+		r, _ := c.Rollout(w, []planner.Row{{Summary: summary}}, nil, harm.Failures{})
 		if got := r.Members[0].NeedsNoSlot; got != tc.want {
 			t.Errorf("%s: NeedsNoSlot is %t", name, got)
 		}

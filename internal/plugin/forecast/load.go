@@ -171,14 +171,14 @@ func (s *simulation) forbidden(before, nw *nodewrightv1alpha1.NodeWright, uninst
 // add adds a NodeWright with its nodes. before is nil if it is new.
 func (s *simulation) add(before *nodewrightv1alpha1.NodeWright, w *view.NodeWright, shown bool) {
 	r := &run{shown: shown, counted: map[int]int{}, works: newWorkForecaster(before, w.Object), result: describe(before, w)}
-	var rows []view.Row
+	var rows []planner.Row
 	for i, node := range s.nodes {
 		if !w.Selects(node) {
 			continue
 		}
 		in := s.view.Snapshot.Input(w.Object.Name, s.stateOf(node), s.now)
 		summary := planner.Next(in).Summary
-		row := view.Row{Node: i, Summary: &summary, OnHold: view.HasOpenAdmission(in.Planned) && in.Planned.Hold != ""}
+		row := planner.Row{Node: i, Summary: &summary, OnHold: view.HasOpenAdmission(in.Planned) && in.Planned.Hold != ""}
 		if !s.view.IsMember(row) {
 			continue
 		}

@@ -49,7 +49,7 @@ var trials = []trial{
 	{promises.ForeignCordon, planner, "foreignCordon", "return Wait{}"},
 	{promises.ForeignNotice, planner, "foreignNotice", "return Wait{}"},
 	{promises.CordonedMember, view, "ForeignCordon", "if planner.IsControlPlane(node.Labels) { return planner.Cordon{} }"},
-	{promises.RolloutHarm, view, "Cluster.ApplyHalt", "return"},
+	{promises.RolloutHarm, harm, "ApplyHalt", "return"},
 	{promises.RolloutLateHarm, harm, "Fleet.FindLate", "return Record{}, false"},
 	{promises.RequestHarm, repair, "requestWait", "return planner.Wait{}"},
 	{promises.RequestLateHarm, repair, "Fleet.lateFaultAfter", `if m.Spec.Repair == nil { return "", false }`},
@@ -63,7 +63,7 @@ var trials = []trial{
 
 	{promises.RepairBeyondBudget, planner, "admitter.isFree", "if a.fleet.Budget != nil && c.kind == UrgentRepair { return false }"},
 	{promises.OtherRules, repair, "Result.haltOn", `for i := range r.Status.Rules { if r.Status.Rules[i].Halted != "" { rule = i } }`},
-	{promises.SetAside, view, "IsSetAside", "return false"},
+	{promises.SetAside, ticket, "IsSetAside", "return false"},
 	{promises.SharedReturn, maintenance, "view.faultHasEnded", "return false"},
 	{promises.LateReturn, maintenance, "FailedWhileAway", "return false"},
 	{promises.FaultDuringWork, repair, "evaluation.matchDuringWork", "return nil"},

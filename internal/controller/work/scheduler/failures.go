@@ -7,6 +7,7 @@ import (
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/decide/harm"
+	"github.com/fettle-dev/fettle/internal/decide/planner"
 	"github.com/fettle-dev/fettle/internal/decide/view"
 )
 
@@ -19,7 +20,7 @@ func (p *pass) harmFleet(ctx context.Context) *harm.Fleet {
 }
 
 // readFailures returns the recorded failures of a NodeWright with the nodes that it has lost since, and its halt for harm.
-func (p *pass) readFailures(ctx context.Context, w *view.NodeWright, members []view.Row) (view.Failures, harm.Halt, error) {
+func (p *pass) readFailures(ctx context.Context, w *view.NodeWright, members []planner.Row) (harm.Failures, harm.Halt, error) {
 	if w.Deleting {
 		return p.readUninstall(ctx, w, members)
 	}
@@ -30,23 +31,23 @@ func (p *pass) readFailures(ctx context.Context, w *view.NodeWright, members []v
 	lost := p.newlyLost(w, members, failures)
 	failures.Lost = append(failures.Lost, lost...)
 	var halt harm.Halt
-	failures.Harm, halt = p.scheduler.exposures[w.Object.Name].Install.Update(&p.cluster, p.harm, w, members, lost, failures.Harm)
+	failures.Harm, halt = p.scheduler.exposures[w.Object.Name].Install.Update(p.harm, w.HarmSpec(), members, lost, failures.Harm)
 	return failures, halt, nil
 }
 
 // readUninstall is readFailures for a deleted NodeWright. The record stays that of the install, for a successor, and only gains the
 // nodes that the install has lost.
-func (p *pass) readUninstall(ctx context.Context, w *view.NodeWright, members []view.Row) (view.Failures, harm.Halt, error) {
+func (p *pass) readUninstall(ctx context.Context, w *view.NodeWright, members []planner.Row) (harm.Failures, harm.Halt, error) {
 	installed := w.BeforeDeletion()
 	failures, err := p.o.NodeWrights.Failures(ctx, installed)
 	if err != nil || !p.o.Leadership.IsLeader() {
-		return view.Failures{}, nil, err
+		return harm.Failures{}, nil, err
 	}
 	deleted := w.Object.DeletionTimestamp.Time
 	lost := p.newlyLost(installed, members, failures)
 	exposure := p.scheduler.exposures[w.Object.Name]
-	harmed, halt := exposure.Uninstall.Update(&p.cluster, p.harm, w, members, lost, view.Harm{Resumed: deleted})
-	lost = slices.DeleteFunc(lost, func(n view.LostNode) bool { return n.Picked.After(deleted) })
+	harmed, halt := exposure.Uninstall.Update(p.harm, w.HarmSpec(), members, lost, harm.Damage{Resumed: deleted})
+	lost = slices.DeleteFunc(lost, func(n harm.LostNode) bool { return n.Picked.After(deleted) })
 	if len(lost)+len(failures.Exposed) > 0 {
 		failures.Exposed = nil // a successor may come much later
 		failures.Packages = installed.PackagesHash
@@ -59,15 +60,15 @@ func (p *pass) readUninstall(ctx context.Context, w *view.NodeWright, members []
 	} else {
 		exposure.Recorded()
 	}
-	return view.Failures{Harm: harmed}, halt, nil
+	return harm.Failures{Harm: harmed}, halt, nil
 }
 
 // forgetHarm lets a NodeWright continue that has harmed nodes or objects of the health gate. It reports whether there was such harm.
 func (p *pass) forgetHarm(ctx context.Context, w *view.NodeWright) (harmed bool, _ error) {
-	exposure := cmp.Or(p.scheduler.exposures[w.Object.Name], &view.Exposure{})
+	exposure := cmp.Or(p.scheduler.exposures[w.Object.Name], &harm.Exposure{})
 	if w.Deleting {
-		harmed = len(exposure.Uninstall.Current(view.Harm{}).Nodes) > 0
-		exposure.Uninstall.Set(view.Harm{}.AfterRetry(w, p.now))
+		harmed = len(exposure.Uninstall.Current(harm.Damage{}).Nodes) > 0
+		exposure.Uninstall.Set(harm.Damage{}.AfterRetry(w.HarmSpec(), p.now))
 		return harmed, nil
 	}
 	failures, err := p.o.NodeWrights.Failures(ctx, w)
@@ -76,36 +77,36 @@ func (p *pass) forgetHarm(ctx context.Context, w *view.NodeWright) (harmed bool,
 	if err != nil || !harmed {
 		return false, err
 	}
-	failures.Gate = view.ClosedGate{}
+	failures.Gate = harm.ClosedGate{}
 	failures.Packages = w.PackagesHash
-	failures.Harm = known.AfterRetry(w, p.now)
+	failures.Harm = known.AfterRetry(w.HarmSpec(), p.now)
 	exposure.Install.Set(failures.Harm)
 	return true, p.o.NodeWrights.RecordFailures(ctx, w, failures)
 }
 
 // newlyLost returns the lost nodes that a record lacks. It also corrects the batch of failed members.
-func (p *pass) newlyLost(w *view.NodeWright, members []view.Row, failures view.Failures) []view.LostNode {
+func (p *pass) newlyLost(w *view.NodeWright, members []planner.Row, failures harm.Failures) []harm.LostNode {
 	exposure := p.scheduler.exposures[w.Object.Name]
 	if exposure == nil || exposure.Packages != w.PackagesHash {
 		previous := exposure
-		exposure = view.NewExposure(w, failures, p.now)
+		exposure = harm.NewExposure(w.HarmSpec(), failures, p.now)
 		if previous != nil {
-			exposure.Install.Set(previous.Install.Current(failures.Harm).AfterEdit(&p.cluster, w, members))
+			exposure.Install.Set(previous.Install.Current(failures.Harm).AfterEdit(p.harm, w.HarmSpec(), members))
 		}
 		p.scheduler.exposures[w.Object.Name] = exposure
 	}
-	exposure.MoveLateFailures(&p.cluster, members, failures.Harm)
-	return exposure.Lost(&p.cluster, w, members, p.o.NodeWrights.BatchesOf(w.Object), failures.Lost)
+	exposure.MoveLateFailures(p.harm, members, failures.Harm)
+	return exposure.Lost(p.harm, w.HarmSpec(), members, p.o.NodeWrights.BatchesOf(w.Object), failures.Lost)
 }
 
 // recordFailures stores the failures of a NodeWright whose batch state has been written.
-func (p *pass) recordFailures(ctx context.Context, w *view.NodeWright, f *view.Failures, halt string) error {
+func (p *pass) recordFailures(ctx context.Context, w *view.NodeWright, f *harm.Failures, halt string) error {
 	if w.Deleting || w.StopMessage() != "" || !p.o.Leadership.IsLeader() { // a restore may not have brought its policy yet
 		return nil
 	}
 	exposure := p.scheduler.exposures[w.Object.Name]
-	f.Exposed = exposure.ToRecord(&p.cluster, f.Exposed)
-	*f = p.cluster.NextFailures(*f, w, p.o.NodeWrights.BatchesOf(w.Object), halt)
+	f.Exposed = exposure.ToRecord(p.harm, f.Exposed)
+	*f = f.Next(p.harm, w.HarmSpec(), p.o.NodeWrights.BatchesOf(w.Object), halt)
 	if err := p.o.NodeWrights.RecordFailures(ctx, w, *f); err != nil {
 		return err
 	}

@@ -35,7 +35,7 @@ type pass struct {
 	// rows holds the selected nodes of each NodeWright, in the same order as fleet.
 	rows [][]ledger.Row
 	// failures has an entry for each NodeWright.
-	failures []view.Failures
+	failures []harm.Failures
 	// batchUnready describes, for each NodeWright, the gate objects that one of its batches has left unready.
 	batchUnready [][]string
 	now          time.Time

@@ -7,6 +7,7 @@ import (
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/controller/work/ledger"
+	"github.com/fettle-dev/fettle/internal/decide/harm"
 	"github.com/fettle-dev/fettle/internal/decide/nodemeta"
 	"github.com/fettle-dev/fettle/internal/decide/planner"
 	"github.com/fettle-dev/fettle/internal/decide/view"
@@ -21,7 +22,7 @@ func (p *pass) readRollout(ctx context.Context, w *view.NodeWright) (view.Rollou
 		}
 	}
 	rows := make([]ledger.Row, len(selected))
-	members := make([]view.Row, 0, len(selected))
+	members := make([]planner.Row, 0, len(selected))
 	for _, node := range selected {
 		if row, known := p.readRow(w, node, &rows[len(members)]); !known || p.cluster.IsMember(row) {
 			members = append(members, row)
@@ -39,20 +40,20 @@ func (p *pass) completeRollout(index int, state view.RolloutState, regressed pla
 	for i := range p.rows[index] {
 		p.rows[index][i].Compartment = r.Compartments[r.Members[i].Compartment].Name
 	}
-	r.HaltUnknown = p.cluster.IsHaltUnknown(p.harm, w, state.Rows, state.Failures.Harm)
+	r.HaltUnknown = harm.IsHaltUnknown(p.harm, w.HarmSpec(), state.Rows, state.Failures.Harm)
 	isNew := p.previous != nil && p.previous.ByName[w.Object.Name] != w
-	r.OrderUnknown = isNew && slices.ContainsFunc(state.Rows, func(row view.Row) bool { return row.Unknown })
+	r.OrderUnknown = isNew && slices.ContainsFunc(state.Rows, func(row planner.Row) bool { return row.Unknown })
 	p.applyGate(w, r, view.Describe(regressed))
-	state.Failures.Gate = p.cluster.NextGate(state.Failures, w, state.Rows, r, regressed)
+	state.Failures.Gate = state.Failures.NextGate(p.cluster.Nodes, w.HarmSpec(), state.Rows, r, regressed)
 	p.failures = append(p.failures, state.Failures)
 }
 
 // readRow reads the current state of a NodeWright on a node into r. known is false if the node has none.
-func (p *pass) readRow(w *view.NodeWright, node int, r *ledger.Row) (row view.Row, known bool) {
+func (p *pass) readRow(w *view.NodeWright, node int, r *ledger.Row) (row planner.Row, known bool) {
 	r.Node = p.cluster.Nodes[node]
 	r.Entry, known = p.o.Ledger.Get(r.Node.Name, w.Object.Name)
 	r.Unknown = !known || r.Entry.Compiled != w || p.o.Ledger.IsReplaced(r.Node)
-	row = view.Row{Node: node, Summary: &r.Entry.Observed, OnHold: r.Entry.HoldReason() != "", Unknown: r.Unknown}
+	row = planner.Row{Node: node, Summary: &r.Entry.Observed, OnHold: r.Entry.HoldReason() != "", Unknown: r.Unknown}
 	if r.Unknown {
 		p.o.Triggers.Enqueue(r.Node.Name)
 		row.Admitted = slices.ContainsFunc(p.harm.Plans(r.Node.Name), func(planned fettlev1alpha1.PlannedWork) bool {
@@ -99,7 +100,7 @@ func (p *pass) applyOutcome(ctx context.Context, w *view.NodeWright, index int, 
 		p.o.Ledger.Grant(ledger.Key{Node: r.Node.Name, NodeWright: w.Object.Name}, &ledger.Grant{
 			ID:                 ledger.NewID(),
 			Compiled:           w,
-			Slot:               view.Slot{Compartment: r.Compartment, Batch: int32(a.Batch), Picked: p.admissionTime(w, r)},
+			Slot:               planner.Slot{Compartment: r.Compartment, Batch: int32(a.Batch), Picked: p.admissionTime(w, r)},
 			Order:              order + int32(i),
 			AlreadyUnavailable: p.fleet.Budget != nil && view.IsUnavailable(r.Node),
 		})

@@ -21,6 +21,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/controller/work/jobs"
 	"github.com/fettle-dev/fettle/internal/controller/work/ledger"
 	"github.com/fettle-dev/fettle/internal/controller/work/peers"
+	"github.com/fettle-dev/fettle/internal/decide/harm"
 	"github.com/fettle-dev/fettle/internal/decide/view"
 )
 
@@ -85,7 +86,7 @@ type Scheduler struct {
 	// knownOps holds the records of Operations by key, so that a recreated one does not run again.
 	knownOps map[string]knownOperation
 	// exposures follows the nodes that each NodeWright has changed, by its name.
-	exposures map[string]*view.Exposure
+	exposures map[string]*harm.Exposure
 	// nodePools has the NodePools whose startup taints are checked, by name.
 	nodePools map[string]*nodePool
 	// gated holds when each batch started to wait for its health gate.
@@ -95,7 +96,7 @@ type Scheduler struct {
 
 // New returns a Scheduler. It does nothing until Run is called.
 func New(o Options) *Scheduler {
-	return &Scheduler{o: o, nodePools: map[string]*nodePool{}, exposures: map[string]*view.Exposure{}, finishedOps: map[types.UID]fettlev1alpha1.OperationStatus{}, knownOps: map[string]knownOperation{}}
+	return &Scheduler{o: o, nodePools: map[string]*nodePool{}, exposures: map[string]*harm.Exposure{}, finishedOps: map[types.UID]fettlev1alpha1.OperationStatus{}, knownOps: map[string]knownOperation{}}
 }
 
 // Run runs a rate-limited planning pass whenever something has changed, until the context is cancelled. nodes is the

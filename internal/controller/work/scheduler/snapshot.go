@@ -10,6 +10,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/decide/harm"
 	"github.com/fettle-dev/fettle/internal/decide/view"
 )
 
@@ -38,7 +39,7 @@ func (s *Scheduler) refreshSnapshot(ctx context.Context) error {
 		}
 	}
 	s.o.NodeWrights.ForgetDeleted(next)
-	maps.DeleteFunc(s.exposures, func(name string, e *view.Exposure) bool {
+	maps.DeleteFunc(s.exposures, func(name string, e *harm.Exposure) bool {
 		return next.ByName[name] == nil && !e.AwaitsSuccessor(time.Now())
 	})
 	if previous == nil {

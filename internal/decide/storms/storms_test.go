@@ -1,4 +1,4 @@
-package view
+package storms
 
 import (
 	"fmt"
@@ -13,7 +13,7 @@ import (
 
 func TestStormBeginsWithTheThirdNodeOutsideARack(t *testing.T) {
 	const pool, rackSize, third = 36, 18, 20
-	var c Cluster
+	var c Fleet
 	began := map[int]time.Time{}
 	for i := range pool {
 		c.Nodes = append(c.Nodes, &corev1.Node{ObjectMeta: metav1.ObjectMeta{Annotations: map[string]string{racks.Annotation: fmt.Sprint("rack=", i/rackSize)}}})

@@ -1,4 +1,4 @@
-package view
+package harm
 
 import (
 	"cmp"
@@ -31,10 +31,10 @@ const (
 // Exposure follows the nodes that the packages of one NodeWright have changed and that have not passed the health gate, to
 // notice their deletion or a failure after their batch.
 type Exposure struct {
-	// Packages is the NodeWright.PackagesHash that it is about.
+	// Packages is the Spec.Packages that it is about.
 	Packages string
 	// Install follows the harm of the packages, and Uninstall that of the NodeWright's deletion, which is never recorded.
-	Install, Uninstall HarmWatch
+	Install, Uninstall Watch
 	nodes              map[string]*exposedNode
 	// changed is when ToRecord has last returned other nodes.
 	changed time.Time
@@ -58,8 +58,8 @@ func (n *exposedNode) is(recorded LostNode) bool {
 
 // NewExposure starts with the exposed nodes of the record. If that is from an earlier NodeWright with this name, they count in the
 // present batch.
-func NewExposure(w *NodeWright, f Failures, now time.Time) *Exposure {
-	e := &Exposure{Packages: w.PackagesHash, nodes: map[string]*exposedNode{}}
+func NewExposure(w *Spec, f Failures, now time.Time) *Exposure {
+	e := &Exposure{Packages: w.Packages, nodes: map[string]*exposedNode{}}
 	for _, place := range f.Exposed {
 		if _, keepsBatches := f.Batches[place.Compartment]; f.UID != w.Object.UID && !keepsBatches {
 			place.Batch = status.BatchesOf(w.Object, place.Compartment).Number + 1
@@ -71,37 +71,37 @@ func NewExposure(w *NodeWright, f Failures, now time.Time) *Exposure {
 }
 
 // ToRecord returns the next value of Failures.Exposed.
-func (e *Exposure) ToRecord(c *Cluster, recorded []Place) (exposed []Place) {
+func (e *Exposure) ToRecord(f *Fleet, recorded []Place) (exposed []Place) {
 	for _, name := range slices.Sorted(maps.Keys(e.nodes)) {
 		if n := e.nodes[name]; n.Deleted.IsZero() && n.removal != nodemeta.UnrelatedRemoval && len(exposed) < maxExposed {
 			exposed = append(exposed, n.Place)
 		}
 	}
 	isSame := func(a, b Place) bool { return a.Name == b.Name && a.Batch == b.Batch && a.Picked.Equal(b.Picked) }
-	if slices.EqualFunc(exposed, recorded, isSame) || c.before(e.changed.Add(exposedInterval)) {
+	if slices.EqualFunc(exposed, recorded, isSame) || f.before(e.changed.Add(exposedInterval)) {
 		return recorded
 	}
-	e.changed = c.Now
+	e.changed = f.Now
 	return exposed
 }
 
 // Lost returns the exposed nodes that have been deleted, and then updates the others from the members of the rollout. It returns a
 // node until it is in recorded, or Recorded is called.
-func (e *Exposure) Lost(c *Cluster, w *NodeWright, rows []Row, batches map[string]planner.Batches, recorded []LostNode) (lost []LostNode) {
-	members := e.followed(c, w, rows, batches)
+func (e *Exposure) Lost(f *Fleet, w *Spec, rows []planner.Row, batches map[string]planner.Batches, recorded []LostNode) (lost []LostNode) {
+	members := e.followed(f, w, rows, batches)
 	present := map[string]bool{}
-	for _, node := range c.Nodes {
+	for _, node := range f.Nodes {
 		row, member := members[node.Name]
 		known := e.nodes[node.Name]
 		switch {
 		case known != nil && known.uid != "" && known.uid != node.UID:
 		case member:
-			e.observe(c, node, row)
+			e.observe(f, node, row)
 			present[node.Name] = true
 		case known != nil && node.DeletionTimestamp == nil: // deselected
 			delete(e.nodes, node.Name)
 		case known != nil: // it is being deleted, and has no work in progress
-			known.removal, _ = nodemeta.NextRemoval(known.removal, node, isFaulty(node, &planner.NodeSummary{}) || known.failed, c.Now)
+			known.removal, _ = nodemeta.NextRemoval(known.removal, node, isFaulty(node, &planner.NodeSummary{}) || known.failed, f.Now)
 		}
 	}
 	for name, n := range e.nodes {
@@ -110,7 +110,7 @@ func (e *Exposure) Lost(c *Cluster, w *NodeWright, rows []Row, batches map[strin
 		case n.removal == nodemeta.UnrelatedRemoval:
 			delete(e.nodes, name)
 		default:
-			n.Deleted = cmp.Or(n.Deleted, c.Now.Truncate(time.Second))
+			n.Deleted = cmp.Or(n.Deleted, f.Now.Truncate(time.Second))
 			if !slices.ContainsFunc(recorded, n.is) {
 				lost = append(lost, n.LostNode)
 			}
@@ -121,19 +121,19 @@ func (e *Exposure) Lost(c *Cluster, w *NodeWright, rows []Row, batches map[strin
 }
 
 // followed returns the rows of the nodes that are or were exposed, by name, with the batch in which their failure would count.
-func (e *Exposure) followed(c *Cluster, w *NodeWright, rows []Row, batches map[string]planner.Batches) map[string]Row {
-	compartments := sync.OnceValue(func() []int { return c.compartmentsOf(w, rows) })
-	members := map[string]Row{}
+func (e *Exposure) followed(f *Fleet, w *Spec, rows []planner.Row, batches map[string]planner.Batches) map[string]planner.Row {
+	compartments := sync.OnceValue(func() []int { return w.Layout.AssignRows(f.Nodes, rows) })
+	members := map[string]planner.Row{}
 	for i, row := range rows {
-		name := c.Nodes[row.Node].Name
+		name := f.Nodes[row.Node].Name
 		if mayFailNext(row.Summary, e.nodes[name]) && !w.Deleting {
 			compartment := row.Summary.Compartment
 			if compartment == "" {
 				compartment = w.Layout.Compartments[compartments()[i]].Name
 			}
-			b := batches[compartment].ForPackages(w.PackagesHash, w.ResetsBatches, c.Now)
+			b := batches[compartment].ForPackages(w.Packages, w.ResetsBatches, f.Now)
 			if !b.InCurrentBatch(&planner.Member{Batch: row.Summary.Batch, Picked: row.Summary.Picked}) {
-				row = row.movedTo(Place{Compartment: compartment, Batch: b.Number + 1, Picked: b.PickTime(c.Now)})
+				row = movedTo(row, Place{Compartment: compartment, Batch: b.Number + 1, Picked: b.PickTime(f.Now)})
 			}
 		}
 		if row.Summary.Touched || e.nodes[name] != nil {
@@ -157,7 +157,7 @@ func worksWithoutOldDamage(s *planner.NodeSummary) bool {
 	return s.State == planner.Working && (len(s.Baseline) == 0 || !s.Worse && !s.Silent)
 }
 
-func (r Row) movedTo(place Place) Row {
+func movedTo(r planner.Row, place Place) planner.Row {
 	s := *r.Summary
 	s.Compartment = place.Compartment
 	s.Batch = place.Batch
@@ -168,7 +168,7 @@ func (r Row) movedTo(place Place) Row {
 
 // MoveLateFailures moves each failed row to the batch during which it failed. A node outlasts the batch of its admission if it
 // is ignored for a while, or if the batches start again. Call it before Lost. recorded has what an earlier leader has seen.
-func (e *Exposure) MoveLateFailures(c *Cluster, rows []Row, recorded Harm) {
+func (e *Exposure) MoveLateFailures(f *Fleet, rows []planner.Row, recorded Damage) {
 	for _, earlier := range recorded.Nodes {
 		if n := e.nodes[earlier.Name]; n != nil && earlier.Sound {
 			n.sound = true
@@ -178,20 +178,20 @@ func (e *Exposure) MoveLateFailures(c *Cluster, rows []Row, recorded Harm) {
 		if row.Summary.State != planner.Failed {
 			continue
 		}
-		node := c.Nodes[row.Node]
+		node := f.Nodes[row.Node]
 		if n := e.nodes[node.Name]; n != nil && n.uid == node.UID && n.Picked.After(row.Summary.Picked) {
-			rows[i] = row.movedTo(n.Place)
+			rows[i] = movedTo(row, n.Place)
 		}
 		for _, n := range recorded.Nodes {
 			if failedHere := n.Name == node.Name && !n.Excused && !n.Late; failedHere && n.Picked.After(rows[i].Summary.Picked) {
-				rows[i] = row.movedTo(n.Place)
+				rows[i] = movedTo(row, n.Place)
 			}
 		}
 	}
 }
 
-func (e *Exposure) observe(c *Cluster, node *corev1.Node, row Row) {
-	now := c.Now
+func (e *Exposure) observe(f *Fleet, node *corev1.Node, row planner.Row) {
+	now := f.Now
 	s := row.Summary
 	n := cmp.Or(e.nodes[node.Name], &exposedNode{})
 	switch {
@@ -209,7 +209,7 @@ func (e *Exposure) observe(c *Cluster, node *corev1.Node, row Row) {
 	}
 	var due time.Time
 	n.removal, due = nodemeta.NextRemoval(n.removal, node, isFaulty(node, s), now)
-	c.DueAt(due)
+	f.DueAt(due)
 }
 
 // isFaulty reports whether a node has a fault other than being down, which it also is during a reboot.

@@ -1,16 +1,13 @@
-package view
+package harm
 
 import (
-	"crypto/sha256"
-	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
-	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	corev1 "k8s.io/api/core/v1"
+
 	"github.com/fettle-dev/fettle/internal/decide/faults"
-	"github.com/fettle-dev/fettle/internal/decide/harm"
 	"github.com/fettle-dev/fettle/internal/decide/planner"
 	"github.com/fettle-dev/fettle/internal/reasons"
 )
@@ -22,18 +19,8 @@ const maxHalted = 20
 // a spec with a further package does not include it.
 type Content []string
 
-func contentOf(work fettlev1alpha1.PlannedWork) Content {
-	content := Content{strconv.Itoa(len(work.Packages))}
-	for i := range work.Packages {
-		p := &work.Packages[i]
-		sum := sha256.Sum256(MustMarshal([]any{p.Desired, p.Spec.Image, p.Spec.ContainerSHA, p.Spec.Env, p.Config}))
-		content = append(content, fmt.Sprintf("%s|%s %x", p.Name, p.Spec.Version, sum[:8]))
-	}
-	return content
-}
-
-// includes reports whether a spec has all of what has halted.
-func (c Content) includes(halted Content) bool {
+// Includes reports whether a spec has all of what has halted.
+func (c Content) Includes(halted Content) bool {
 	return !slices.ContainsFunc(halted, func(item string) bool { return !slices.Contains(c, item) })
 }
 
@@ -52,9 +39,9 @@ func (c Content) revertedBy(rollback Content) Content {
 }
 
 // AfterEdit returns the record with which other package versions start, or another configuration during a halt. The damage that is
-// there is not theirs. But a halt lasts until they have fixed its nodes, or until a rollback. c and rows may be nil.
-func (h Harm) AfterEdit(c *Cluster, w *NodeWright, rows []Row) Harm {
-	next := Harm{Halted: h.haltedBefore(w)}
+// there is not theirs. But a halt lasts until they have fixed its nodes, or until a rollback. f and rows may be nil.
+func (h Damage) AfterEdit(f *Fleet, w *Spec, rows []planner.Row) Damage {
+	next := Damage{Halted: h.haltedBefore(w)}
 	for _, n := range h.Nodes {
 		n.Unfixed = n.Unfixed || h.Halting != nil && n.Describe() != ""
 		if n.Unfixed || !n.Late && !n.Final {
@@ -66,25 +53,25 @@ func (h Harm) AfterEdit(c *Cluster, w *NodeWright, rows []Row) Harm {
 	for _, row := range rows {
 		s := row.Summary
 		if s.Touched && (s.Worse || s.Silent || s.State == planner.Failed) {
-			next.add(placeOf(c.Nodes[row.Node].Name, s), harm.Record{Onset: faults.Onset{Since: c.Now.Truncate(time.Second)}, Excused: true})
+			next.add(placeOf(f.Nodes[row.Node].Name, s), Record{Onset: faults.Onset{Since: f.Now.Truncate(time.Second)}, Excused: true})
 		}
 	}
 	return next
 }
 
 // AfterRetry returns the record with which the present spec goes on. Other specs stay halted.
-func (h Harm) AfterRetry(w *NodeWright, now time.Time) Harm {
-	halted := slices.DeleteFunc(slices.Clone(h.haltedBefore(w)), func(c Content) bool { return w.Content.includes(c) || w.desired.includes(c) })
-	return Harm{Resumed: now.Truncate(time.Second), Halted: halted}
+func (h Damage) AfterRetry(w *Spec, now time.Time) Damage {
+	halted := slices.DeleteFunc(slices.Clone(h.haltedBefore(w)), func(c Content) bool { return w.Content.Includes(c) || w.Desired.Includes(c) })
+	return Damage{Resumed: now.Truncate(time.Second), Halted: halted}
 }
 
 // wasEditedDuringHalt reports whether the record is about a halted spec that w has replaced.
-func (h Harm) wasEditedDuringHalt(w *NodeWright) bool {
+func (h Damage) wasEditedDuringHalt(w *Spec) bool {
 	return h.Halting != nil && !slices.Equal(h.Halting, w.Content)
 }
 
-func (h Harm) haltedBefore(w *NodeWright) []Content {
-	if !h.wasEditedDuringHalt(w) || slices.ContainsFunc(h.Halted, h.Halting.includes) {
+func (h Damage) haltedBefore(w *Spec) []Content {
+	if !h.wasEditedDuringHalt(w) || slices.ContainsFunc(h.Halted, h.Halting.Includes) {
 		return h.Halted
 	}
 	all := slices.Concat(h.Halted, []Content{h.Halting})
@@ -92,8 +79,8 @@ func (h Harm) haltedBefore(w *NodeWright) []Content {
 }
 
 // isTakenBack reports whether w is a rollback that gives no further node a version that has halted. Any other is an ordinary edit.
-func (h Harm) isTakenBack(w *NodeWright, rows []Row) bool {
-	if !w.IsRolledBack() || w.WantsHalted {
+func (h Damage) isTakenBack(w *Spec, rows []planner.Row) bool {
+	if !w.RolledBack || w.WantsHalted {
 		return false
 	}
 	hasHalted := func(key string) bool {
@@ -105,13 +92,13 @@ func (h Harm) isTakenBack(w *NodeWright, rows []Row) bool {
 			kept = append(kept, key)
 		}
 	}
-	return !slices.ContainsFunc(rows, func(row Row) bool {
+	return !slices.ContainsFunc(rows, func(row planner.Row) bool {
 		has := row.Summary.Packages
 		if row.Summary.Touched || len(has) == 0 {
 			return false
 		}
 		for key := range has {
-			if hasHalted(key) && !w.desired.hasVersion(key) {
+			if hasHalted(key) && !w.Desired.hasVersion(key) {
 				return false // the halt has not spared this node
 			}
 		}
@@ -120,10 +107,10 @@ func (h Harm) isTakenBack(w *NodeWright, rows []Row) bool {
 }
 
 // noteRollback ends the inherited halt. What the rollback takes back stays halted, also beside other edits.
-func (h *Harm) noteRollback(w *NodeWright) {
+func (h *Damage) noteRollback(w *Spec) {
 	h.Halted = slices.Clone(h.Halted)
 	for i, halted := range h.Halted {
-		h.Halted[i] = halted.revertedBy(w.desired)
+		h.Halted[i] = halted.revertedBy(w.Desired)
 	}
 	h.endInheritedHalt()
 }
@@ -132,21 +119,21 @@ func (h *Harm) noteRollback(w *NodeWright) {
 func SameHalts(a, b []Content) bool { return slices.EqualFunc(a, b, slices.Equal) }
 
 // inheritedHalt returns the nodes that are still Unfixed. If they are too few for a halt, it ends that state for good.
-func (h *Harm) inheritedHalt() (halt harm.Halt) {
+func (h *Damage) inheritedHalt() (halt Halt) {
 	for _, n := range h.Nodes {
 		if n.Unfixed {
 			n.Excused = false
-			halt = append(halt, harm.Work{Node: n.Name, Started: n.Picked, Harm: n.Describe()})
+			halt = append(halt, Work{Node: n.Name, Started: n.Picked, Harm: n.Describe()})
 		}
 	}
-	if len(halt) >= harm.Limit {
+	if len(halt) >= Limit {
 		return halt
 	}
 	h.endInheritedHalt()
 	return nil
 }
 
-func (h *Harm) endInheritedHalt() {
+func (h *Damage) endInheritedHalt() {
 	h.Nodes = slices.DeleteFunc(h.Nodes, func(n HarmedNode) bool { return n.Unfixed && (n.Late || n.Final) })
 	for i := range h.Nodes {
 		h.Nodes[i].Unfixed = false
@@ -154,14 +141,14 @@ func (h *Harm) endInheritedHalt() {
 }
 
 // ApplyHalt stops a rollout that has harmed too many nodes. The harmed ones can still be retried, or get an edit.
-func (c *Cluster) ApplyHalt(r *planner.Rollout, h Harm, halt harm.Halt) {
+func ApplyHalt(nodes []*corev1.Node, r *planner.Rollout, h Damage, halt Halt) {
 	if len(halt) == 0 {
 		return
 	}
-	r.Halt = "NodeWright " + r.Name + " has " + halt.String() + resumeHint(r.Name)
+	r.Halt = "NodeWright " + r.Name + " has " + halt.String() + ResumeHint(r.Name)
 	for i := range r.Members {
 		m := &r.Members[i]
-		node := c.Nodes[m.Node]
+		node := nodes[m.Node]
 		m.Touched = m.Touched || slices.ContainsFunc(h.Nodes, func(n HarmedNode) bool {
 			isSameNode := n.Reason != deletedReason && !node.CreationTimestamp.After(n.Since)
 			return n.Name == node.Name && (n.Unfixed && isSameNode || !n.Final && !n.Recovered)
@@ -169,6 +156,7 @@ func (c *Cluster) ApplyHalt(r *planner.Rollout, h Harm, halt harm.Halt) {
 	}
 }
 
-func resumeHint(nodeWright string) string {
+// ResumeHint returns the end of a message about a halted NodeWright.
+func ResumeHint(nodeWright string) string {
 	return reasons.Plugin.Run("after you fix the cause", "retry "+nodeWright).Clause()
 }

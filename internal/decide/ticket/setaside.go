@@ -1,4 +1,4 @@
-package view
+package ticket
 
 import (
 	"slices"
@@ -48,17 +48,17 @@ func setsAside(m *fettlev1alpha1.Maintenance, node *corev1.Node) bool {
 	})
 }
 
-// TicketAfter is how long a node must be dead or faulty to get a ticket. A slow boot and a repair take less.
-const TicketAfter = 30 * time.Minute
+// After is how long a node must be dead or faulty to get a ticket. A slow boot and a repair take less.
+const After = 30 * time.Minute
 
-// DeadTicketAt returns when a node whose kubelet and agent are both silent gets a ticket. found is false if it is not silent, or
+// DeadAt returns when a node whose kubelet and agent are both silent gets a ticket. found is false if it is not silent, or
 // WasTakenOut. The ticket is not stored, so it needs no policy and ends when the node returns.
-func DeadTicketAt(h faults.Health, history []*fettlev1alpha1.Maintenance, now time.Time) (at time.Time, found bool) {
+func DeadAt(h faults.Health, history []*fettlev1alpha1.Maintenance, now time.Time) (at time.Time, found bool) {
 	since, silent := h.SilentSince()
 	if !silent {
 		return time.Time{}, false
 	}
-	at = h.Unobserved.Deadline(since, TicketAfter)
+	at = h.Unobserved.Deadline(since, After)
 	return at, !WasTakenOut(h.Node, history, at, now)
 }
 
