@@ -13,6 +13,7 @@ import (
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/agent/config"
 	"github.com/fettle-dev/fettle/internal/agent/config/reload"
+	"github.com/fettle-dev/fettle/internal/agent/statedir"
 	"github.com/fettle-dev/fettle/internal/agent/work/plan"
 	"github.com/fettle-dev/fettle/internal/host/hostfs"
 	"github.com/fettle-dev/fettle/internal/nodewright/sealing"
@@ -49,7 +50,7 @@ func Run(ctx context.Context, o Options) error {
 		return err
 	}
 	defer release()
-	stateDir, copied := adoptStateDir(o.Config.StateDir, readHostIdentity(host), o.Log)
+	stateDir, copied := adoptStateDir(o.Config.StateDir, statedir.ReadOwner(host), o.Log)
 	self, err := identify(o, host)
 	if err != nil {
 		return err

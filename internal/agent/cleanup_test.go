@@ -9,13 +9,14 @@ import (
 	"strings"
 	"testing"
 
-	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
-
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
+	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/agent/cleanup"
 	"github.com/fettle-dev/fettle/internal/agent/config"
 	"github.com/fettle-dev/fettle/internal/agent/kubeclient"
 	"github.com/fettle-dev/fettle/internal/agent/reporter"
+	"github.com/fettle-dev/fettle/internal/agent/statedir"
 	"github.com/fettle-dev/fettle/internal/health"
 	"github.com/fettle-dev/fettle/internal/statefile"
 	"github.com/fettle-dev/fettle/test/await"
@@ -24,12 +25,10 @@ import (
 // cleanUp runs Cleanup as the agent of a node and returns its output.
 func (r *fixture) cleanUp(t *testing.T, node, stateDir string, force, state bool) (output []string, err error) {
 	t.Helper()
-	err = Cleanup(t.Context(), CleanupOptions{
-		Options: Options{
-			Config:   config.Config{HostRoot: "/", StateDir: stateDir, Kubeconfig: r.agentKubeconfig},
-			NodeName: node, Version: "cleanup", Getenv: func(string) string { return "" },
-			Log: slog.New(slog.NewTextHandler(t.Output(), nil)),
-		},
+	err = cleanup.Run(t.Context(), cleanup.Options{
+		Config:   config.Config{HostRoot: "/", StateDir: stateDir, Kubeconfig: r.agentKubeconfig},
+		NodeName: node, Version: "cleanup", Getenv: func(string) string { return "" },
+		Log:   slog.New(slog.NewTextHandler(t.Output(), nil)),
 		Force: force, State: state, Print: func(what string) { output = append(output, what) },
 	})
 	return output, err
@@ -105,7 +104,7 @@ func cleanupIgnoresCopiedState(t *testing.T, r *fixture, node string) {
 	p := startAgent(t, r.agentKubeconfig, node, theirs)
 	p.setReport(healthReport(""))
 	await.That(t, "the Host is Ready", func() bool { return hostReady(r.host(t, node)) == "True/HeartbeatReceived" })
-	if err := statefile.Write(filepath.Join(theirs, ownerFile), ownerFormat, hostIdentity{MachineID: "another", Hardware: "another"}); err != nil {
+	if err := statefile.Write(filepath.Join(theirs, statedir.OwnerFile), statedir.OwnerFormat, statedir.Owner{MachineID: "another", Hardware: "another"}); err != nil {
 		t.Fatal(err)
 	}
 	if err := os.CopyFS(copied, os.DirFS(theirs)); err != nil {
@@ -137,14 +136,12 @@ func cleanupRejectsRunningAgent(t *testing.T, r *fixture, node string) {
 
 func TestCleanupWithoutACluster(t *testing.T) {
 	var what []string
-	o := CleanupOptions{
-		Options: Options{
-			Config: config.Config{HostRoot: "/", StateDir: filepath.Join(t.TempDir(), "none")}, NodeName: "n",
-			Getenv: func(string) string { return "" }, Log: slog.New(slog.DiscardHandler),
-		},
+	o := cleanup.Options{
+		Config: config.Config{HostRoot: "/", StateDir: filepath.Join(t.TempDir(), "none")}, NodeName: "n",
+		Getenv: func(string) string { return "" }, Log: slog.New(slog.DiscardHandler),
 		Print: func(s string) { what = append(what, s) },
 	}
-	if err := Cleanup(context.Background(), o); err != nil || len(what) != 1 {
+	if err := cleanup.Run(context.Background(), o); err != nil || len(what) != 1 {
 		t.Errorf("got output %q, %v", what, err)
 	}
 }

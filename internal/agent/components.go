@@ -19,6 +19,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/agent/credential"
 	"github.com/fettle-dev/fettle/internal/agent/evidence"
 	"github.com/fettle-dev/fettle/internal/agent/hardware"
+	"github.com/fettle-dev/fettle/internal/agent/kubeclient"
 	"github.com/fettle-dev/fettle/internal/agent/server"
 	"github.com/fettle-dev/fettle/internal/agent/work"
 	"github.com/fettle-dev/fettle/internal/health"
@@ -83,7 +84,7 @@ func assemble(o Options, host *hostfs.Root, stateDir string, self fettlev1alpha1
 		onLabels = o.Configuration.SetLabels
 	}
 	p.cluster = newCluster(clusterOptions{
-		node: o.NodeName, self: self, source: sourceOf(o, host), stateDir: stateDir, heartbeat: o.Config.Heartbeat,
+		node: o.NodeName, self: self, source: kubeclient.NewSource(o.Config.Kubeconfig, o.Getenv, host.ReadFile), stateDir: stateDir, heartbeat: o.Config.Heartbeat,
 		tokens: p.tokens, progress: progress, onNodeUID: onNodeUID, onLabels: onLabels, awake: awake, worker: p.work, onRejections: p.configChanged.notify, log: o.Log,
 		onHost: p.obeyHost,
 	})

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io/fs"
 	"log/slog"
 	"os"
 	"strings"
@@ -15,7 +14,6 @@ import (
 
 	"github.com/fettle-dev/fettle/internal/agent/api"
 	"github.com/fettle-dev/fettle/internal/agent/config"
-	"github.com/fettle-dev/fettle/internal/agent/kubeclient"
 	"github.com/fettle-dev/fettle/internal/agent/reporter"
 	"github.com/fettle-dev/fettle/internal/backoff"
 	"github.com/fettle-dev/fettle/internal/health"
@@ -54,32 +52,6 @@ func bootAge() time.Duration {
 	return time.Duration(age.Nano())
 }
 
-// sourceOf returns the places in which to search for the API server's address and credentials.
-func sourceOf(o Options, host *hostfs.Root) kubeclient.Source {
-	return kubeclient.Source{
-		Kubeconfig:         o.Config.Kubeconfig,
-		ServiceAccountDir:  kubeclient.ServiceAccountDir,
-		ServiceHost:        o.Getenv("KUBERNETES_SERVICE_HOST"),
-		ServicePort:        o.Getenv("KUBERNETES_SERVICE_PORT"),
-		ReadHostFile:       host.ReadFile,
-		KubeletKubeconfigs: kubeclient.KubeletKubeconfigs,
-	}
-}
-
-// busSocket returns the path of the host's D-Bus system socket in this process's file system.
-func busSocket(host *hostfs.Root, getenv func(string) string) string {
-	if path, ok := strings.CutPrefix(getenv("DBUS_SYSTEM_BUS_ADDRESS"), "unix:path="); ok {
-		return path
-	}
-	return host.Path(systemd.SocketPath)
-}
-
-// hasSystemd reports whether the host's init system is systemd.
-func hasSystemd(host *hostfs.Root) bool {
-	_, err := host.Stat(systemd.RunningPath)
-	return !errors.Is(err, fs.ErrNotExist)
-}
-
 // unreachableThreshold is the number of consecutive failed probes, one second apart, after which the container runtime
 // or systemd counts as unreachable. Both are briefly unresponsive while they restart, for example during an upgrade.
 const unreachableThreshold = 3
@@ -90,8 +62,8 @@ func NewProbeEnv(host *hostfs.Root, getenv func(string) string, log *slog.Logger
 	env = probes.Env{Host: host, Getenv: getenv, Files: files, Sockets: unixgrpc.New(), NVIDIA: nvidia.New(host, getenv)}
 	env.NamedStorage = &probes.NamedStorage{}
 	env.KernelLog = kmsg.New(host, log)
-	if hasSystemd(host) {
-		env.Systemd = systemd.NewBus(busSocket(host, getenv))
+	if systemd.RunsOn(host) {
+		env.Systemd = systemd.NewBus(systemd.SocketOf(host, getenv))
 	}
 	bmc := ipmi.New(host, bmcFallback(host, env.Systemd))
 	env.BMC = bmc

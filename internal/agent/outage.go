@@ -72,7 +72,7 @@ func (c *cluster) inOutage(ctx context.Context) bool {
 
 // DetectOutage returns the value of probes.Env.APIServerOutage for a process that does not join the cluster.
 func DetectOutage(c config.Config, host *hostfs.Root, getenv func(string) string) func(context.Context) bool {
-	source := sourceOf(Options{Config: c, Getenv: getenv}, host)
+	source := kubeclient.NewSource(c.Kubeconfig, getenv, host.ReadFile)
 	return func(ctx context.Context) bool { return noServerListens(ctx, source) }
 }
 

@@ -1,17 +1,15 @@
 package agent
 
 import (
-	"os"
-	"path/filepath"
 	"strings"
 	"testing"
 
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/fettle-dev/fettle/internal/agent/config"
+	"github.com/fettle-dev/fettle/internal/agent/preflight"
 	"github.com/fettle-dev/fettle/internal/health"
 	"github.com/fettle-dev/fettle/internal/host/hostfs"
-	"github.com/fettle-dev/fettle/internal/nodewright/sealing"
 	"github.com/fettle-dev/fettle/test/await"
 )
 
@@ -27,7 +25,7 @@ func TestPreflightInACluster(t *testing.T) {
 	}
 	t.Cleanup(func() { host.Close() })
 	// preflight runs the API server checks for node "ours", with a token that is bound to the given node.
-	preflight := func(t *testing.T, bound *corev1.Node, conditionTypes ...string) map[string]Finding {
+	runPreflight := func(t *testing.T, bound *corev1.Node, conditionTypes ...string) map[string]preflight.Finding {
 		t.Helper()
 		kubeconfig, err := r.ServiceAccountKubeconfig(t.Context(), "fettle-system", "nodeagent", bound)
 		if err != nil {
@@ -37,15 +35,15 @@ func TestPreflightInACluster(t *testing.T) {
 		for _, name := range conditionTypes {
 			c.Checks = append(c.Checks, config.Check{Settings: config.CheckSettings{Condition: config.ConditionType(name)}})
 		}
-		findings := map[string]Finding{}
-		for _, f := range checkAPIServer(t.Context(), Options{
+		findings := map[string]preflight.Finding{}
+		for _, f := range preflight.CheckAPIServer(t.Context(), preflight.Options{
 			Config: c, NodeName: ours.Name, Version: "v1", Getenv: func(string) string { return "" },
 		}, host) {
 			findings[f.Need] = f
 		}
 		return findings
 	}
-	want := func(t *testing.T, findings map[string]Finding, need string, ok bool, detail string) {
+	want := func(t *testing.T, findings map[string]preflight.Finding, need string, ok bool, detail string) {
 		t.Helper()
 		f, found := findings[need]
 		if !found || f.OK != ok || !strings.Contains(f.Detail, detail) {
@@ -54,7 +52,7 @@ func TestPreflightInACluster(t *testing.T) {
 	}
 
 	t.Run("without the policies writes are not limited to the node", func(t *testing.T) {
-		f := preflight(t, ours)
+		f := runPreflight(t, ours)
 		want(t, f, "writes limited to this node", false, "apply 15-policies.yaml")
 		want(t, f, "write the lease", true, "")
 	})
@@ -62,11 +60,11 @@ func TestPreflightInACluster(t *testing.T) {
 		t.Fatal(err)
 	}
 	await.That(t, "all policies to be active", func() bool {
-		f := preflight(t, other)
+		f := runPreflight(t, other)
 		return !f["write the lease"].OK && !f["write the node's conditions"].OK && !f["write events"].OK && f["writes limited to this node"].OK
 	})
 	t.Run("an agent with its own token has all it needs", func(t *testing.T) {
-		f := preflight(t, ours)
+		f := runPreflight(t, ours)
 		if len(f) != 14 {
 			t.Errorf("%d findings: %+v", len(f), f)
 		}
@@ -80,22 +78,22 @@ func TestPreflightInACluster(t *testing.T) {
 	})
 	t.Run("host object exists", func(t *testing.T) {
 		r.createHost(t, ours.Name, ours.UID)
-		want(t, preflight(t, ours), "write the host's status", true, "allowed (dry run)")
+		want(t, runPreflight(t, ours), "write the host's status", true, "allowed (dry run)")
 	})
 	t.Run("condition type that the policies do not allow", func(t *testing.T) {
-		f := preflight(t, ours, "example.com/RaidHealthy", "fettle.dev/StorageReady")
+		f := runPreflight(t, ours, "example.com/RaidHealthy", "fettle.dev/StorageReady")
 		want(t, f, "write example.com/RaidHealthy", false, "an agent may change conditions whose type starts with fettle.dev/")
 		want(t, f, "write fettle.dev/StorageReady", true, "allowed on the node and in the host's conditionTypes")
 	})
 	t.Run("token bound to another node", func(t *testing.T) {
-		f := preflight(t, other)
+		f := runPreflight(t, other)
 		want(t, f, "agent identity", false, "bound to node other but the agent runs as node ours")
 		for _, need := range []string{"write the lease", "write the host's status", "write the node's conditions", "write events"} {
 			want(t, f, need, false, "the agent of node other may not write")
 		}
 	})
 	t.Run("token not bound to a node", func(t *testing.T) {
-		f := preflight(t, nil)
+		f := runPreflight(t, nil)
 		want(t, f, "agent identity", false, "not bound to a Node")
 		want(t, f, "write the lease", false, "names no node")
 		want(t, f, "renew its token", true, "not needed")
@@ -124,27 +122,4 @@ func TestPreflightInACluster(t *testing.T) {
 			t.Errorf("got rejections %q", rejected)
 		}
 	})
-}
-
-func TestPreflightOfTheSealingKey(t *testing.T) {
-	dir := t.TempDir()
-	if f := checkSealingKey(dir); !f.OK || !strings.Contains(f.Detail, "none yet") {
-		t.Errorf("without a key: %+v", f)
-	}
-	if entries, _ := os.ReadDir(dir); len(entries) != 0 {
-		t.Error("preflight created a key")
-	}
-	key, err := sealing.LoadOrCreate(dir)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if f := checkSealingKey(dir); !f.OK || !strings.Contains(f.Detail, key.PublicKey()) {
-		t.Errorf("with a key: %+v", f)
-	}
-	if err := os.Truncate(filepath.Join(dir, "sealing.key"), 10); err != nil {
-		t.Fatal(err)
-	}
-	if f := checkSealingKey(dir); f.OK || !strings.Contains(f.Detail, "restore the file") {
-		t.Errorf("with a damaged key: %+v", f)
-	}
 }

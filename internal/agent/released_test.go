@@ -14,6 +14,7 @@ import (
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/agent/catalogue"
 	"github.com/fettle-dev/fettle/internal/agent/config"
+	"github.com/fettle-dev/fettle/internal/agent/statedir"
 	"github.com/fettle-dev/fettle/internal/health"
 	"github.com/fettle-dev/fettle/internal/host/hostfs"
 	"github.com/fettle-dev/fettle/internal/host/kmsg"
@@ -137,8 +138,8 @@ func TestSilenceOfAReleaseKeepsItsCodeAndSerial(t *testing.T) {
 func TestStateOfAReleaseBelongsToItsHost(t *testing.T) {
 	for _, commit := range []string{"44fdc58c", "c6275df4"} {
 		env := upgradedEnv(t, commit)
-		if _, owner := isCopiedState(stored.AgentState(t, commit), hostIdentity{}); owner != readHostIdentity(env.Host) {
-			t.Errorf("%s: got the owner %+v, want %+v", commit, owner, readHostIdentity(env.Host))
+		if _, owner := statedir.IsCopied(stored.AgentState(t, commit), statedir.Owner{}); owner != statedir.ReadOwner(env.Host) {
+			t.Errorf("%s: got the owner %+v, want %+v", commit, owner, statedir.ReadOwner(env.Host))
 		}
 	}
 }

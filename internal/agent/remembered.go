@@ -9,6 +9,7 @@ import (
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/agent/api"
+	"github.com/fettle-dev/fettle/internal/agent/statedir"
 	"github.com/fettle-dev/fettle/internal/health"
 	"github.com/fettle-dev/fettle/internal/host/hostfs"
 	"github.com/fettle-dev/fettle/internal/probes"
@@ -75,8 +76,8 @@ func Remembered(stateDir string, host *hostfs.Root) health.Snapshot {
 	if stateDir == "" {
 		return health.Snapshot{}
 	}
-	now := readHostIdentity(host)
-	if copied, owner := isCopiedState(stateDir, now); copied {
+	now := statedir.ReadOwner(host)
+	if copied, owner := statedir.IsCopied(stateDir, now); copied {
 		return health.Snapshot{Faults: faultsOfMovedParts(stateDir, owner, now)}
 	}
 	saved := readRemembered(stateDir)
@@ -86,7 +87,7 @@ func Remembered(stateDir string, host *hostfs.Root) health.Snapshot {
 
 // faultsOfMovedParts returns the remembered faults of another host that can apply to this one: after a new mainboard, those of
 // parts with a serial number. They end if this host proves to have other parts.
-func faultsOfMovedParts(stateDir string, owner, now hostIdentity) []health.Fault {
+func faultsOfMovedParts(stateDir string, owner, now statedir.Owner) []health.Fault {
 	if owner.MachineID != now.MachineID {
 		return nil
 	}

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/agent/statedir"
 	"github.com/fettle-dev/fettle/internal/health"
 	"github.com/fettle-dev/fettle/internal/probes"
 	"github.com/fettle-dev/fettle/internal/statefile"
@@ -19,9 +20,9 @@ func TestFaultOfAGPUOutlivesItsMainboard(t *testing.T) {
 		{HostFault: fettlev1alpha1.HostFault{Reason: "XidFatal", Serial: "1", Remembered: true}},
 		{HostFault: fettlev1alpha1.HostFault{Reason: "HardwareError", Remembered: true}},
 	}}
-	for now, want := range map[hostIdentity]int{{"os", "board"}: 2, {"os", "new board"}: 1, {"clone", "new board"}: 0} {
+	for now, want := range map[statedir.Owner]int{{"os", "board"}: 2, {"os", "new board"}: 1, {"clone", "new board"}: 0} {
 		dir := t.TempDir()
-		adoptStateDir(dir, hostIdentity{"os", "board"}, log)
+		adoptStateDir(dir, statedir.Owner{"os", "board"}, log)
 		if err := statefile.Write(filepath.Join(dir, healthFile), healthStoreFormat, saved); err != nil {
 			t.Fatal(err)
 		}

@@ -14,6 +14,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/agent/config"
 	"github.com/fettle-dev/fettle/internal/agent/credential"
 	"github.com/fettle-dev/fettle/internal/agent/kubeclient"
+	"github.com/fettle-dev/fettle/internal/agent/statedir"
 	"github.com/fettle-dev/fettle/internal/host/hostfs"
 	"github.com/fettle-dev/fettle/internal/packages/runner"
 	"github.com/fettle-dev/fettle/internal/statefile"
@@ -136,7 +137,7 @@ func (r restarter) checkCluster(ctx context.Context, next config.Config) error {
 	quiet := slog.New(slog.DiscardHandler)
 	tokens := credential.New(credential.Options{StateDir: o.Config.StateDir, Node: node, Log: quiet})
 	o.Config = next
-	connector := kubeclient.Connector{Source: sourceOf(o, host), NodeName: node, UserAgent: "fettle-nodeagent/" + o.Version + " (connect)", Authenticate: tokens.Use, Log: quiet}
+	connector := kubeclient.Connector{Source: kubeclient.NewSource(o.Config.Kubeconfig, o.Getenv, host.ReadFile), NodeName: node, UserAgent: "fettle-nodeagent/" + o.Version + " (connect)", Authenticate: tokens.Use, Log: quiet}
 	if _, err := connector.Try(ctx); err != nil {
 		return fmt.Errorf("connect with the new settings: %w", err)
 	}
@@ -174,7 +175,7 @@ func copyState(from, to string) error {
 	entries, err := os.ReadDir(from)
 	errs := []error{err}
 	for _, entry := range entries {
-		if !isStateFile(entry) {
+		if !statedir.IsStateFile(entry) {
 			continue
 		}
 		content, err := os.ReadFile(filepath.Join(from, entry.Name()))

@@ -9,6 +9,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/fettle-dev/fettle/internal/agent/statedir"
 	"github.com/fettle-dev/fettle/internal/host/hostfs"
 	"github.com/fettle-dev/fettle/internal/host/identity"
 	"github.com/fettle-dev/fettle/internal/nodewright/sealing"
@@ -17,26 +18,26 @@ import (
 )
 
 func TestAdoptStateDir(t *testing.T) {
-	one := hostIdentity{MachineID: "a", Hardware: "x"}
+	one := statedir.Owner{MachineID: "a", Hardware: "x"}
 	for _, tc := range []struct {
 		name         string
-		owner, now   hostIdentity
+		owner, now   statedir.Owner
 		copied       bool
-		ownerFromNow hostIdentity
+		ownerFromNow statedir.Owner
 	}{
 		{name: "same host", owner: one, now: one, ownerFromNow: one},
 		{name: "directory without an owner", now: one, ownerFromNow: one},
-		{name: "clone with a new machine ID", owner: one, now: hostIdentity{MachineID: "b", Hardware: "x"}, copied: true, ownerFromNow: hostIdentity{MachineID: "b", Hardware: "x"}},
-		{name: "clone with the same machine ID", owner: one, now: hostIdentity{MachineID: "a", Hardware: "y"}, copied: true, ownerFromNow: hostIdentity{MachineID: "a", Hardware: "y"}},
-		{name: "an unreadable ID is not a conflict and keeps its saved value", owner: one, now: hostIdentity{MachineID: "a"}, ownerFromNow: one},
+		{name: "clone with a new machine ID", owner: one, now: statedir.Owner{MachineID: "b", Hardware: "x"}, copied: true, ownerFromNow: statedir.Owner{MachineID: "b", Hardware: "x"}},
+		{name: "clone with the same machine ID", owner: one, now: statedir.Owner{MachineID: "a", Hardware: "y"}, copied: true, ownerFromNow: statedir.Owner{MachineID: "a", Hardware: "y"}},
+		{name: "an unreadable ID is not a conflict and keeps its saved value", owner: one, now: statedir.Owner{MachineID: "a"}, ownerFromNow: one},
 		{name: "no ID is readable", owner: one, ownerFromNow: one},
-		{name: "a clone does not inherit IDs from the original", owner: one, now: hostIdentity{MachineID: "b"}, copied: true, ownerFromNow: hostIdentity{MachineID: "b"}},
-		{name: "a newly readable ID is added", owner: hostIdentity{MachineID: "a"}, now: one, ownerFromNow: one},
+		{name: "a clone does not inherit IDs from the original", owner: one, now: statedir.Owner{MachineID: "b"}, copied: true, ownerFromNow: statedir.Owner{MachineID: "b"}},
+		{name: "a newly readable ID is added", owner: statedir.Owner{MachineID: "a"}, now: one, ownerFromNow: one},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			dir := t.TempDir()
-			if tc.owner != (hostIdentity{}) {
-				if err := statefile.Write(filepath.Join(dir, ownerFile), ownerFormat, tc.owner); err != nil {
+			if tc.owner != (statedir.Owner{}) {
+				if err := statefile.Write(filepath.Join(dir, statedir.OwnerFile), statedir.OwnerFormat, tc.owner); err != nil {
 					t.Fatal(err)
 				}
 			}
@@ -54,7 +55,7 @@ func TestAdoptStateDir(t *testing.T) {
 					t.Errorf("%s: removed = %t", name, gone)
 				}
 			}
-			if copied, owner := isCopiedState(dir, tc.now); copied || owner != tc.ownerFromNow {
+			if copied, owner := statedir.IsCopied(dir, tc.now); copied || owner != tc.ownerFromNow {
 				t.Errorf("afterwards: copied %t, owner %+v", copied, owner)
 			}
 		})
@@ -85,7 +86,7 @@ func TestReadHostIdentity(t *testing.T) {
 				t.Fatal(err)
 			}
 			defer host.Close()
-			got := readHostIdentity(host)
+			got := statedir.ReadOwner(host)
 			if got.MachineID != identity.HashID([]byte(tc.machine)) || got.Hardware != identity.HashID([]byte(tc.hard)) {
 				t.Errorf("%+v", got)
 			}
@@ -103,8 +104,8 @@ func TestAgentDiscardsCopiedState(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer host.Close()
-	here := readHostIdentity(host)
-	if here == (hostIdentity{}) {
+	here := statedir.ReadOwner(host)
+	if here == (statedir.Owner{}) {
 		t.Fatal("this host has no ID, which the agent needs to detect copies")
 	}
 	dir := t.TempDir()
@@ -120,8 +121,8 @@ func TestAgentDiscardsCopiedState(t *testing.T) {
 	}
 	l.runUntilVerdict(t, slog.New(slog.NewTextHandler(t.Output(), nil)), "fatal") // the fault is latched
 
-	other := hostIdentity{MachineID: identity.HashID([]byte("fedcba9876543210fedcba9876543210")), Hardware: identity.HashID([]byte("fedcba98-7654-3210-fedc-ba9876543210"))}
-	if err := statefile.Write(filepath.Join(dir, ownerFile), ownerFormat, other); err != nil {
+	other := statedir.Owner{MachineID: identity.HashID([]byte("fedcba9876543210fedcba9876543210")), Hardware: identity.HashID([]byte("fedcba98-7654-3210-fedc-ba9876543210"))}
+	if err := statefile.Write(filepath.Join(dir, statedir.OwnerFile), statedir.OwnerFormat, other); err != nil {
 		t.Fatal(err)
 	}
 	log := &sharedLog{}
@@ -146,11 +147,11 @@ func TestReadOnlyCopiedStateIsNotUsed(t *testing.T) {
 		}
 	})
 	write(t, filepath.Join(dir, "lease-holder.json"), "")
-	if err := statefile.Write(filepath.Join(dir, ownerFile), ownerFormat, hostIdentity{MachineID: "a"}); err != nil {
+	if err := statefile.Write(filepath.Join(dir, statedir.OwnerFile), statedir.OwnerFormat, statedir.Owner{MachineID: "a"}); err != nil {
 		t.Fatal(err)
 	}
 	remount(t, dir, unix.MS_RDONLY)
-	if used, lost := adoptStateDir(dir, hostIdentity{MachineID: "b"}, slog.New(slog.DiscardHandler)); used != "" || lost == nil {
+	if used, lost := adoptStateDir(dir, statedir.Owner{MachineID: "b"}, slog.New(slog.DiscardHandler)); used != "" || lost == nil {
 		t.Errorf("got dir %q, lost %v", used, lost)
 	}
 }

@@ -2,17 +2,16 @@ package agent
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"strings"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/agent/api"
+	"github.com/fettle-dev/fettle/internal/agent/kubeclient"
 	"github.com/fettle-dev/fettle/internal/agent/selfcheck"
 	"github.com/fettle-dev/fettle/internal/agent/work"
 	"github.com/fettle-dev/fettle/internal/host/hostfs"
-	"github.com/fettle-dev/fettle/internal/host/systemd"
 	"github.com/fettle-dev/fettle/internal/nodewright/sealing"
 	"github.com/fettle-dev/fettle/internal/packages/stages"
 	"github.com/fettle-dev/fettle/internal/probes"
@@ -22,7 +21,7 @@ import (
 
 // newWorker creates the worker that applies packages to the host. p.env must be set.
 func (p *components) newWorker(host *hostfs.Root, is fettlev1alpha1.HostAgent, key *sealing.Key) *work.Worker {
-	source := sourceOf(p.o, host)
+	source := kubeclient.NewSource(p.o.Config.Kubeconfig, p.o.Getenv, host.ReadFile)
 	o := work.Options{
 		Config: p.o.Config.Work, Node: p.o.NodeName, Version: is.Version, Boot: is.BootID, Host: host, Systemd: p.env.Systemd,
 		Joined: !source.Standalone(), APIServer: source.Address, Log: p.o.Log,
@@ -63,22 +62,6 @@ func (p *components) startTask(ctx context.Context, nodeWright string, task stag
 		resume()
 		p.health.expectRecovery(ctx, reboots) // for the failures that the task itself caused
 	}
-}
-
-// HostWorkSupport returns an error that starts with the reason, such as NoSystemd, if the host cannot run packages. A bus that
-// is installed but down counts as supported.
-func HostWorkSupport(ctx context.Context, host *hostfs.Root, getenv func(string) string) error {
-	var bus *systemd.Bus
-	if hasSystemd(host) {
-		bus = systemd.NewBus(busSocket(host, getenv))
-		defer bus.Close()
-	}
-	ctx, cancel := context.WithTimeout(ctx, preflightTimeout)
-	defer cancel()
-	if unsupported, ok := errors.AsType[*work.UnsupportedError](work.CheckSupport(ctx, host, bus)); ok {
-		return unsupported
-	}
-	return nil
 }
 
 // workState converts the worker's status to the input of the agent-work check.

@@ -4,7 +4,7 @@ import (
 	toolscache "k8s.io/client-go/tools/cache"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
-	"github.com/fettle-dev/fettle/internal/controller/liveness/silence"
+	"github.com/fettle-dev/fettle/internal/controller/liveness/publish"
 	"github.com/fettle-dev/fettle/internal/controller/nodestore"
 	"github.com/fettle-dev/fettle/internal/decide/ticket"
 )
@@ -28,5 +28,5 @@ func (a agentNodes) hasAgentConditions(name string) bool {
 		return true
 	}
 	node := nodestore.Get(a.store, name)
-	return node != nil && silence.HasReportedConditions(node)
+	return node != nil && publish.HasReportedConditions(node)
 }

@@ -14,7 +14,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
-	"github.com/fettle-dev/fettle/internal/controller/liveness/silence"
+	"github.com/fettle-dev/fettle/internal/controller/liveness/publish"
 	"github.com/fettle-dev/fettle/internal/decide/breaker"
 	"github.com/fettle-dev/fettle/test/await"
 	"github.com/fettle-dev/fettle/test/fleet"
@@ -32,7 +32,7 @@ func livenessOptions(t testing.TB) Options {
 	o := testOptions(t)
 	o.HostLifecycleGracePeriod, o.HostStartupGracePeriod = grace, startupGrace
 	// The fleet is small, and a busy test host makes the controller Blind at times, so relax the limits.
-	o.Fleet = breaker.Limits{Window: grace, MaxSilences: 100, MaxSilencesPercent: 100, SuspendAbovePercent: 100, Cooldown: time.Second}
+	o.Fleet = breaker.Limits{Window: grace, MaxMarked: 100, MaxMarkedPercent: 100, SuspendAbovePercent: 100, Cooldown: time.Second}
 	return o
 }
 
@@ -164,7 +164,7 @@ func testLivenessExamples(t *testing.T, w *fixture) {
 	}
 	t.Run("the first example matches the defaults", func(t *testing.T) {
 		w.applyManifest(t, examples[0])
-		if got, want := silence.PolicyOf(w.getPolicy(t), breaker.Limits{}).Limits, breaker.DefaultLimits(); got != want {
+		if got, want := publish.PolicyOf(w.getPolicy(t), breaker.Limits{}).Limits, breaker.DefaultLimits(); got != want {
 			t.Errorf("got %+v, want %+v", got, want)
 		}
 		w.waitForFleetVerdict(t, breaker.Normal, breaker.ReasonAgentsHeard)

@@ -27,7 +27,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/backoff"
 	"github.com/fettle-dev/fettle/internal/controller/events"
 	"github.com/fettle-dev/fettle/internal/controller/liveness/monitor"
-	"github.com/fettle-dev/fettle/internal/controller/liveness/silence"
+	"github.com/fettle-dev/fettle/internal/controller/liveness/publish"
 	"github.com/fettle-dev/fettle/internal/controller/metrics"
 	"github.com/fettle-dev/fettle/internal/controller/node"
 	"github.com/fettle-dev/fettle/internal/controller/nodestore"
@@ -245,7 +245,7 @@ func (s *setup) addComponents(ctx context.Context) error {
 		HasAgentConditions: nodes.hasAgentConditions,
 		Changed:            func(node string) { n.Enqueue(node); rollouts.Enqueue(node) }, Log: s.o.Log.WithName("liveness"),
 	})
-	n.Silence = &silence.Marker{
+	n.Marker = &publish.Marker{
 		Client: c, Live: s.mgr.GetAPIReader(), Writer: writer, Events: queue, Agents: n.Agents,
 		Grace: s.o.HostLifecycleGracePeriod, PlannedDowntime: rollouts.PlannedDowntime,
 	}
@@ -254,7 +254,7 @@ func (s *setup) addComponents(ctx context.Context) error {
 	if err := n.SetupWithManager(s.mgr, s.o.Concurrency, s.o.Skipper); err != nil {
 		return err
 	}
-	policy := &silence.PolicySyncer{Cache: caches, Client: c, Evaluator: n.Agents, Disruption: rollouts.Disruption, Paused: rollouts.Paused, MissingGateObjects: rollouts.MissingGateObjects, Events: queue, Defaults: s.o.Fleet, Log: s.o.Log.WithName("fleet")}
+	policy := &publish.PolicySyncer{Cache: caches, Client: c, Evaluator: n.Agents, Disruption: rollouts.Disruption, Paused: rollouts.Paused, MissingGateObjects: rollouts.MissingGateObjects, Events: queue, Defaults: s.o.Fleet, Log: s.o.Log.WithName("fleet")}
 	leases, err := conflict.NewLeaseCache(ctx, s.mgr)
 	if err != nil {
 		return err

@@ -7,8 +7,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/fettle-dev/fettle/internal/agent"
 	"github.com/fettle-dev/fettle/internal/agent/catalogue"
+	"github.com/fettle-dev/fettle/internal/agent/cleanup"
 	"github.com/fettle-dev/fettle/internal/agent/config"
 	"github.com/fettle-dev/fettle/internal/agent/config/reload"
 	"github.com/fettle-dev/fettle/internal/version"
@@ -41,11 +41,9 @@ Exit status: 0 nothing is left; 2 something is left or could not be read.`,
 			if problem != nil {
 				log.Warn("configuration is invalid", "file", watcher.Status().Path, "error", problem)
 			}
-			err := agent.Cleanup(cmd.Context(), agent.CleanupOptions{
-				Options: agent.Options{
-					Config: c, NodeName: c.NodeOrHostName(), Version: version.String(), Getenv: os.Getenv,
-					Log: log,
-				},
+			err := cleanup.Run(cmd.Context(), cleanup.Options{
+				Config: c, NodeName: c.NodeOrHostName(), Version: version.String(), Getenv: os.Getenv,
+				Log:   log,
 				Force: force, State: state, RequireCluster: problem != nil,
 				Print: func(what string) { fmt.Fprintln(cmd.OutOrStdout(), what) },
 			})

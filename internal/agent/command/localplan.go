@@ -12,10 +12,10 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/fettle-dev/fettle/internal/agent"
 	"github.com/fettle-dev/fettle/internal/agent/api"
 	"github.com/fettle-dev/fettle/internal/agent/catalogue"
 	"github.com/fettle-dev/fettle/internal/agent/config"
+	"github.com/fettle-dev/fettle/internal/agent/preflight"
 	"github.com/fettle-dev/fettle/internal/agent/work"
 	"github.com/fettle-dev/fettle/internal/agent/work/plandir"
 	"github.com/fettle-dev/fettle/internal/agent/work/plandir/edit"
@@ -82,7 +82,7 @@ func checkHostWork(ctx context.Context, c config.Config) error {
 	}
 	defer func() { _ = host.Close() }() // only read from
 	_, missing := work.FindStep(c.Work)
-	return errors.Join(agent.HostWorkSupport(ctx, host, os.Getenv), missing)
+	return errors.Join(preflight.HostWorkSupport(ctx, host, os.Getenv), missing)
 }
 
 // blockedMessage explains a Blocked state. An agent that is blocked from its start lists no NodeWrights.

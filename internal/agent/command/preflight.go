@@ -11,9 +11,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/fettle-dev/fettle/internal/agent"
 	"github.com/fettle-dev/fettle/internal/agent/catalogue"
 	"github.com/fettle-dev/fettle/internal/agent/config"
+	"github.com/fettle-dev/fettle/internal/agent/preflight"
 	"github.com/fettle-dev/fettle/internal/terminal"
 	"github.com/fettle-dev/fettle/internal/version"
 )
@@ -43,7 +43,7 @@ Exit status: 0 all requirements are met; 1 a requirement is not met; 2 the confi
 			if err != nil {
 				return err
 			}
-			findings := agent.Preflight(cmd.Context(), agent.Options{
+			findings := preflight.Run(cmd.Context(), preflight.Options{
 				Config: c, NodeName: c.NodeOrHostName(), Version: version.String(), Getenv: os.Getenv, Log: slog.New(slog.DiscardHandler),
 			})
 			if err := write(cmd.OutOrStdout(), findings); err != nil {
@@ -62,12 +62,12 @@ Exit status: 0 all requirements are met; 1 a requirement is not met; 2 the confi
 	return cmd
 }
 
-var findingWriters = map[string]func(io.Writer, []agent.Finding) error{
+var findingWriters = map[string]func(io.Writer, []preflight.Finding) error{
 	"table": writeFindingTable,
 	"json":  writeFindingJSON,
 }
 
-func writeFindingTable(w io.Writer, findings []agent.Finding) error {
+func writeFindingTable(w io.Writer, findings []preflight.Finding) error {
 	rows := []string{"NEED\tREQUIRED\tRESULT\tDETAIL"}
 	for _, f := range findings {
 		rows = append(rows, strings.Join([]string{f.Need, choose(f.Required, "yes", "no"), choose(f.OK, "ok", "missing"), f.Detail}, "\t"))
@@ -96,7 +96,7 @@ var jsonNeeds = map[string]string{
 }
 
 // writeFindingJSON writes the documented, stable JSON form.
-func writeFindingJSON(w io.Writer, findings []agent.Finding) error {
+func writeFindingJSON(w io.Writer, findings []preflight.Finding) error {
 	type finding struct {
 		Need     string `json:"need"`
 		Required bool   `json:"required"`

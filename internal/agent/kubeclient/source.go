@@ -170,3 +170,15 @@ func fingerprint(parts ...[]byte) string {
 	}
 	return hex.EncodeToString(h.Sum(nil))
 }
+
+// NewSource returns the places in which to search for the API server's address and credentials. kubeconfig may be empty.
+func NewSource(kubeconfig string, getenv func(string) string, readHostFile func(string) ([]byte, error)) Source {
+	return Source{
+		Kubeconfig:         kubeconfig,
+		ServiceAccountDir:  ServiceAccountDir,
+		ServiceHost:        getenv("KUBERNETES_SERVICE_HOST"),
+		ServicePort:        getenv("KUBERNETES_SERVICE_PORT"),
+		ReadHostFile:       readHostFile,
+		KubeletKubeconfigs: KubeletKubeconfigs,
+	}
+}

@@ -20,7 +20,7 @@ import (
 	readinessv1alpha1 "github.com/fettle-dev/fettle/api/readiness/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/controller/events"
 	"github.com/fettle-dev/fettle/internal/controller/liveness/monitor"
-	"github.com/fettle-dev/fettle/internal/controller/liveness/silence"
+	"github.com/fettle-dev/fettle/internal/controller/liveness/publish"
 	"github.com/fettle-dev/fettle/internal/controller/metrics"
 	"github.com/fettle-dev/fettle/internal/controller/nodewriter"
 	"github.com/fettle-dev/fettle/internal/controller/readiness"
@@ -50,7 +50,7 @@ func benchmarkNodeEvent(b *testing.B, count, rules, selecting int) {
 	n.Outages = &Outages{Maintenances: func(string) []*fettlev1alpha1.Maintenance { return nil }, Meter: metrics.NewCapacityMeter(func() bool { return true })}
 	n.Tracker = readiness.NewTracker(n.Rules, observations)
 	n.Events = events.NewQueue(nil, "bench", func() bool { return false }, logr.Discard())
-	n.Silence = &silence.Marker{Writer: n.Writer, Events: n.Events, Agents: n.Agents, Grace: time.Minute}
+	n.Marker = &publish.Marker{Writer: n.Writer, Events: n.Events, Agents: n.Agents, Grace: time.Minute}
 	n.Status = readiness.NewStatusWriter(static, nil, n.Tracker, n.Events, logr.Discard())
 	if _, err := n.Rules.Current(b.Context()); err != nil {
 		b.Fatal(err)

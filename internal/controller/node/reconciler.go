@@ -21,7 +21,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/controller/events"
 	"github.com/fettle-dev/fettle/internal/controller/hosts"
 	"github.com/fettle-dev/fettle/internal/controller/liveness/monitor"
-	"github.com/fettle-dev/fettle/internal/controller/liveness/silence"
+	"github.com/fettle-dev/fettle/internal/controller/liveness/publish"
 	"github.com/fettle-dev/fettle/internal/controller/metrics"
 	"github.com/fettle-dev/fettle/internal/controller/nodewriter"
 	"github.com/fettle-dev/fettle/internal/controller/readiness"
@@ -44,11 +44,11 @@ type Reconciler struct {
 	Status       *readiness.StatusWriter
 	Events       *events.Queue
 	Agents       *monitor.Monitor
-	Silence      *silence.Marker
+	Marker       *publish.Marker
 	Outages      *Outages
 	Metrics      *metrics.Metrics
 	Log          logr.Logger
-	// SilencedFaults provides the Silences. Silence, in contrast, handles agents that stop reporting.
+	// SilencedFaults provides the Silences.
 	SilencedFaults *silencewatch.Watch
 	// Work provides the node metadata that NodeWrights require.
 	Work NodeWrightMetadata
@@ -72,18 +72,18 @@ func (n *Reconciler) Reconcile(ctx context.Context, request reconcile.Request) (
 		n.forget(request.Name)
 		return reconcile.Result{}, nil
 	}
-	silenced, update, silenceErr := n.Silence.MarkNode(ctx, node, host)
-	wroteStatus := silenced.ResourceVersion != node.ResourceVersion
-	node, work, due, writeErr := n.write(ctx, silenced, host, since)
+	marked, update, markErr := n.Marker.MarkNode(ctx, node, host)
+	wroteStatus := marked.ResourceVersion != node.ResourceVersion
+	node, work, due, writeErr := n.write(ctx, marked, host, since)
 	var workErr error
 	if !wroteStatus && writeErr == nil { // one status write per reconcile; that write triggers the next reconcile
 		workErr = n.setWorkConditions(ctx, node, work)
 	}
 	hostDue, hostErr := n.reconcileHost(ctx, node, host, update)
-	if isConflict(silenceErr) || isConflict(workErr) || isConflict(hostErr) {
+	if isConflict(markErr) || isConflict(workErr) || isConflict(hostErr) {
 		return reconcile.Result{RequeueAfter: conflictRequeueDelay}, writeErr
 	}
-	return reconcile.Result{RequeueAfter: earliestRequeue(update.RequeueAfter, earliestRequeue(due, hostDue))}, errors.Join(silenceErr, writeErr, workErr, hostErr)
+	return reconcile.Result{RequeueAfter: earliestRequeue(update.RequeueAfter, earliestRequeue(due, hostDue))}, errors.Join(markErr, writeErr, workErr, hostErr)
 }
 
 // earliestRequeue returns the shorter of two requeue delays. A delay of 0 means no requeue.
@@ -120,7 +120,7 @@ func (n *Reconciler) read(ctx context.Context, name string) (*corev1.Node, *fett
 
 func (n *Reconciler) forget(name string) {
 	n.Writer.Forget(name)
-	n.Silence.Forget(name)
+	n.Marker.Forget(name)
 	n.Outages.forget(name, time.Now())
 	n.hostCreator.Forget(name)
 	if n.Tracker.Forget(name) {
@@ -247,7 +247,7 @@ func affectedRules(node *corev1.Node, decision taints.Decision, rules *taints.Ru
 
 // reconcileHost creates the Host, or publishes the agent's state and the silences on it. The Node has already been updated.
 // again is the requeue delay, or 0 for none.
-func (n *Reconciler) reconcileHost(ctx context.Context, node *corev1.Node, host *fettlev1alpha1.Host, s silence.HostUpdate) (again time.Duration, err error) {
+func (n *Reconciler) reconcileHost(ctx context.Context, node *corev1.Node, host *fettlev1alpha1.Host, s publish.HostUpdate) (again time.Duration, err error) {
 	if node.DeletionTimestamp != nil {
 		return 0, nil
 	}
@@ -258,7 +258,7 @@ func (n *Reconciler) reconcileHost(ctx context.Context, node *corev1.Node, host 
 		return again, err
 	}
 	if s.Pending() {
-		err = n.Silence.MarkHost(ctx, host, s)
+		err = n.Marker.MarkHost(ctx, host, s)
 	}
 	if err != nil || !known {
 		return 0, err

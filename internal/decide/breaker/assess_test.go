@@ -45,7 +45,7 @@ func TestAssess(t *testing.T) {
 		{name: "no allowance while unobserved agents could cause a suspension", samples: []sample{{seen: Observation{Agents: 100, Stale: 5, Waiting: 5, Unobserved: 26}}}, want: Normal},
 		{name: "fewer unobserved agents do not block marking", samples: []sample{{seen: Observation{Agents: 100, Stale: 5, Waiting: 5, Unobserved: 25}}}, want: Normal, allowance: 10},
 		{name: "unobserved agents do not block marking under an override", samples: []sample{{seen: Observation{Agents: 100, Unobserved: 100}, override: forAnHour(Partial)}}, want: Partial, allowance: 10},
-		{name: "a large fleet is limited by MaxSilences", samples: []sample{{seen: Observation{Agents: 5000, Waiting: 21, Stale: 21}}}, want: Partial, allowance: 20},
+		{name: "a large fleet is limited by MaxMarked", samples: []sample{{seen: Observation{Agents: 5000, Waiting: 21, Stale: 21}}}, want: Partial, allowance: 20},
 		{name: "suspension lasts through the cooldown", samples: []sample{{seen: massOutage}, {at: time.Second, seen: calm}, {at: 2 * time.Minute, seen: calm}}, want: Suspended},
 		{name: "timers reset when a suspension ends", samples: []sample{{seen: massOutage}, {at: time.Second, seen: calm}, {at: 121 * time.Second, seen: calm}}, want: Normal, allowance: 10, resetTimers: true},
 		{name: "a suspension lasts until heartbeats are observed",
@@ -166,8 +166,8 @@ func drawObservation(t *rapid.T, agents int) Observation {
 func drawLimits(t *rapid.T) Limits {
 	return Limits{
 		Window:              time.Duration(rapid.IntRange(1, 300).Draw(t, "window")) * time.Second,
-		MaxSilences:         rapid.IntRange(1, 50).Draw(t, "most"),
-		MaxSilencesPercent:  rapid.IntRange(1, 100).Draw(t, "percent"),
+		MaxMarked:           rapid.IntRange(1, 50).Draw(t, "most"),
+		MaxMarkedPercent:    rapid.IntRange(1, 100).Draw(t, "percent"),
 		SuspendAbovePercent: rapid.IntRange(1, 100).Draw(t, "suspend above"),
 		Cooldown:            time.Duration(rapid.IntRange(0, 300).Draw(t, "cooldown")) * time.Second,
 	}

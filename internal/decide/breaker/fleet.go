@@ -40,11 +40,11 @@ func (v Verdict) severity() int {
 type Limits struct {
 	// Window is how long a marked agent counts against the limit.
 	Window time.Duration
-	// MaxSilences is the maximum number of agents marked per window.
-	MaxSilences int
-	// MaxSilencesPercent is the same limit as a percentage of all agents, from 0 to 100. The smaller limit applies, but
+	// MaxMarked is the maximum number of agents marked per window.
+	MaxMarked int
+	// MaxMarkedPercent is the same limit as a percentage of all agents, from 0 to 100. The smaller limit applies, but
 	// one agent is always allowed.
-	MaxSilencesPercent int
+	MaxMarkedPercent int
 	// SuspendAbovePercent is the percentage of stale or recently marked agents above which marking is suspended, from 0
 	// to 100. Suspension also requires at least three such agents.
 	SuspendAbovePercent int
@@ -55,12 +55,12 @@ type Limits struct {
 // DefaultLimits returns the limits that apply unless a policy sets others. They are modelled on
 // kube-controller-manager's eviction rate (6 nodes per minute) and Karpenter's repair limit (20% of nodes).
 func DefaultLimits() Limits {
-	return Limits{Window: time.Minute, MaxSilences: 20, MaxSilencesPercent: 10, SuspendAbovePercent: 30, Cooldown: 2 * time.Minute}
+	return Limits{Window: time.Minute, MaxMarked: 20, MaxMarkedPercent: 10, SuspendAbovePercent: 30, Cooldown: 2 * time.Minute}
 }
 
 // Allowed returns how many agents may be marked per window in a fleet of the given size.
 func (l Limits) Allowed(agents int) int {
-	return max(1, min(l.MaxSilences, agents*l.MaxSilencesPercent/100))
+	return max(1, min(l.MaxMarked, agents*l.MaxMarkedPercent/100))
 }
 
 // minAgentsToSuspend is the smallest number of lost agents that can cause a suspension. Two nodes can plausibly fail

@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"os"
 	"strconv"
+	"strings"
 	"sync"
 	"time"
 
@@ -166,4 +167,18 @@ func (b *Bus) dropConnection(conn *dbus.Conn) {
 		b.conn = nil
 	}
 	conn.Close()
+}
+
+// SocketOf returns the path of the host's D-Bus system socket in this process's file system.
+func SocketOf(host *hostfs.Root, getenv func(string) string) string {
+	if path, ok := strings.CutPrefix(getenv("DBUS_SYSTEM_BUS_ADDRESS"), "unix:path="); ok {
+		return path
+	}
+	return host.Path(SocketPath)
+}
+
+// RunsOn reports whether the host's init system is systemd.
+func RunsOn(host *hostfs.Root) bool {
+	_, err := host.Stat(RunningPath)
+	return !errors.Is(err, fs.ErrNotExist)
 }

@@ -491,7 +491,7 @@ func TestNoAgentIsMarkedBeforePolicyIsRead(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newFakeAPIServer()
 		policy := breaker.Policy{Limits: breaker.DefaultLimits()}
-		policy.Limits.Window, policy.Limits.MaxSilences = 10*time.Minute, 1
+		policy.Limits.Window, policy.Limits.MaxMarked = 10*time.Minute, 1
 		runLeader(t, s, func(r *fixture) {
 			r.SetPolicy(policy)
 			r.populate(10)

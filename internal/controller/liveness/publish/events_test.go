@@ -1,4 +1,4 @@
-package silence
+package publish
 
 import (
 	"fmt"
@@ -12,7 +12,7 @@ func TestEventsAreDocumented(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, note := range silenceEvents {
+	for _, note := range outageEvents {
 		about := "the Node"
 		if strings.HasPrefix(note.reason, "Fleet") {
 			about = "the FleetPolicy"

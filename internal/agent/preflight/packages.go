@@ -1,9 +1,13 @@
-package agent
+package preflight
 
 import (
+	"context"
+	"errors"
+
 	"github.com/fettle-dev/fettle/internal/agent/config"
 	"github.com/fettle-dev/fettle/internal/agent/work"
 	"github.com/fettle-dev/fettle/internal/host/hostfs"
+	"github.com/fettle-dev/fettle/internal/host/systemd"
 )
 
 // checkStepBinary searches for fettle-step. It is not required, because checks run without it.
@@ -51,4 +55,20 @@ func checkFileOwnership(dir string) Finding {
 	}
 	f.OK, f.Detail = true, "can be created and changed"
 	return f
+}
+
+// HostWorkSupport returns an error that starts with the reason, such as NoSystemd, if the host cannot run packages. A bus that
+// is installed but down counts as supported.
+func HostWorkSupport(ctx context.Context, host *hostfs.Root, getenv func(string) string) error {
+	var bus *systemd.Bus
+	if systemd.RunsOn(host) {
+		bus = systemd.NewBus(systemd.SocketOf(host, getenv))
+		defer bus.Close()
+	}
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	if unsupported, ok := errors.AsType[*work.UnsupportedError](work.CheckSupport(ctx, host, bus)); ok {
+		return unsupported
+	}
+	return nil
 }

@@ -1,9 +1,11 @@
-package agent
+// Package cleanup removes what the agent has published for its node, and its state files. It must not import package agent.
+package cleanup
 
 import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"maps"
 	"slices"
 	"time"
@@ -11,17 +13,26 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/agent/config"
 	"github.com/fettle-dev/fettle/internal/agent/credential"
 	"github.com/fettle-dev/fettle/internal/agent/heartbeat"
 	"github.com/fettle-dev/fettle/internal/agent/kubeclient"
 	"github.com/fettle-dev/fettle/internal/agent/reporter"
+	"github.com/fettle-dev/fettle/internal/agent/statedir"
 	"github.com/fettle-dev/fettle/internal/backoff"
 	"github.com/fettle-dev/fettle/internal/host/hostfs"
 )
 
-// CleanupOptions configures Cleanup.
-type CleanupOptions struct {
-	Options
+// Options configures Run.
+type Options struct {
+	Config config.Config
+	// NodeName is the name of the agent's Node.
+	NodeName string
+	// Version is the version of the binary.
+	Version string
+	// Getenv reads an environment variable.
+	Getenv func(string) string
+	Log    *slog.Logger
 	// Force cleans up even if another running agent holds the Lease. That agent will publish everything again.
 	Force bool
 	// State also removes the agent's files from the state directory.
@@ -33,13 +44,13 @@ type CleanupOptions struct {
 	Print func(what string)
 }
 
-// cleanupAttempts is how often a step is tried if the object changes concurrently.
-const cleanupAttempts = 5
+// attempts is how often a step is tried if the object changes concurrently.
+const attempts = 5
 
-// Cleanup removes what agents published for this node: its conditions, the status of its Host, and its Lease. It is
+// Run removes what agents published for this node: its conditions, the status of its Host, and its Lease. It is
 // idempotent. Events remain until they expire, and the Host remains because the controller owns it. A failure to remove
-// one object does not skip the others. Cleanup returns nil if nothing is left.
-func Cleanup(ctx context.Context, o CleanupOptions) error {
+// one object does not skip the others. Run returns nil if nothing is left.
+func Run(ctx context.Context, o Options) error {
 	host, err := hostfs.Open(o.Config.HostRoot)
 	if err != nil {
 		return err
@@ -51,7 +62,7 @@ func Cleanup(ctx context.Context, o CleanupOptions) error {
 	}
 	defer release()
 	connector := &kubeclient.Connector{
-		Source: sourceOf(o.Options, host), NodeName: o.NodeName, UserAgent: cleanupUserAgent(o.Version), Log: o.Log,
+		Source: kubeclient.NewSource(o.Config.Kubeconfig, o.Getenv, host.ReadFile), NodeName: o.NodeName, UserAgent: userAgent(o.Version), Log: o.Log,
 		Authenticate: credential.New(credential.Options{StateDir: o.Config.StateDir, Node: o.NodeName, Log: o.Log}).Use,
 	}
 	candidate, err := connector.Try(ctx)
@@ -73,12 +84,12 @@ func Cleanup(ctx context.Context, o CleanupOptions) error {
 	return nil
 }
 
-func cleanupUserAgent(version string) string { return "fettle-nodeagent/" + version + " (cleanup)" }
+func userAgent(version string) string { return "fettle-nodeagent/" + version + " (cleanup)" }
 
 // predecessors returns the identities under which earlier agents on this host may hold the Lease. It returns none if
 // the state was copied from another host.
-func predecessors(o CleanupOptions, host *hostfs.Root) []string {
-	if copied, _ := isCopiedState(o.Config.StateDir, readHostIdentity(host)); copied {
+func predecessors(o Options, host *hostfs.Root) []string {
+	if copied, _ := statedir.IsCopied(o.Config.StateDir, statedir.ReadOwner(host)); copied {
 		o.Log.Warn("ignoring Lease identities copied from another host", "stateDir", o.Config.StateDir)
 		return nil
 	}
@@ -89,15 +100,15 @@ func predecessors(o CleanupOptions, host *hostfs.Root) []string {
 	return names
 }
 
-func cleanupCluster(ctx context.Context, o CleanupOptions, candidate kubeclient.Candidate, predecessors []string) error {
+func cleanupCluster(ctx context.Context, o Options, candidate kubeclient.Candidate, predecessors []string) error {
 	client, err := kubeclient.New(candidate.Config, kubeclient.Settings{
-		UserAgent: cleanupUserAgent(o.Version), CallTimeout: 10 * time.Second, CallsPerSecond: 5, Burst: 20,
+		UserAgent: userAgent(o.Version), CallTimeout: 10 * time.Second, CallsPerSecond: 5, Burst: 20,
 	})
 	if err != nil {
 		return err
 	}
 	defer client.DropConnections()
-	c := cleanup{CleanupOptions: o, api: client, self: heartbeat.Self{Predecessors: predecessors}}
+	c := cleanup{Options: o, api: client, self: heartbeat.Self{Predecessors: predecessors}}
 	if err := c.checkNoLiveAgent(ctx); err != nil {
 		return err
 	}
@@ -106,7 +117,7 @@ func cleanupCluster(ctx context.Context, o CleanupOptions, candidate kubeclient.
 }
 
 type cleanup struct {
-	CleanupOptions
+	Options
 	api  *kubeclient.Client
 	self heartbeat.Self // identities of this host's agents
 }
@@ -146,7 +157,7 @@ func (c *cleanup) checkNoLiveAgent(ctx context.Context) error {
 // the API server rejects the removal of one, the others are still removed and the error names it.
 func (c *cleanup) removeAllConditions(ctx context.Context) error {
 	rejected := rejectedRemovals{}
-	for range cleanupAttempts {
+	for range attempts {
 		node, err := c.api.Node(ctx, c.NodeName)
 		if apierrors.IsNotFound(err) {
 			c.Print("node " + c.NodeName + " does not exist")
@@ -175,7 +186,7 @@ func (c *cleanup) removeAllConditions(ctx context.Context) error {
 		}
 	}
 	return errors.Join(rejected.toError(c.NodeName), fmt.Errorf("remove conditions from node %s: they reappeared or the node changed %d times in a row; is an agent running?",
-		c.NodeName, cleanupAttempts))
+		c.NodeName, attempts))
 }
 
 // removeConditions removes the named conditions regardless of their field manager, and then releases the agent's
@@ -223,7 +234,7 @@ func (c *cleanup) removeEach(ctx context.Context, names []string, rejected rejec
 func (c *cleanup) removeOne(ctx context.Context, name string, rejected rejectedRemovals) error {
 	var rejection error
 	tried := ""
-	for range cleanupAttempts {
+	for range attempts {
 		node, err := c.api.Node(ctx, c.NodeName)
 		switch {
 		case apierrors.IsNotFound(err):
@@ -266,7 +277,7 @@ func (r rejectedRemovals) toError(node string) error {
 
 // clearHostStatus clears the status of the Host. The controller then records there that no agent has reported.
 func (c *cleanup) clearHostStatus(ctx context.Context) error {
-	for range cleanupAttempts {
+	for range attempts {
 		hosts, _, err := c.api.ListHost(ctx, c.NodeName)
 		switch {
 		case apierrors.IsNotFound(err), err == nil && len(hosts) == 0:
@@ -291,11 +302,11 @@ func (c *cleanup) clearHostStatus(ctx context.Context) error {
 			return err
 		}
 	}
-	return fmt.Errorf("clear status of host %s: it changed or the API server was busy %d times in a row", c.NodeName, cleanupAttempts)
+	return fmt.Errorf("clear status of host %s: it changed or the API server was busy %d times in a row", c.NodeName, attempts)
 }
 
 func (c *cleanup) deleteLease(ctx context.Context) error {
-	for range cleanupAttempts {
+	for range attempts {
 		lease, err := c.api.Lease(ctx, fettlev1alpha1.LeaseNamespace, c.NodeName)
 		if err == nil {
 			err = c.api.DeleteLease(ctx, lease)
@@ -312,7 +323,7 @@ func (c *cleanup) deleteLease(ctx context.Context) error {
 			return err
 		}
 	}
-	return fmt.Errorf("delete lease %s/%s: it was renewed or the API server was busy %d times in a row", fettlev1alpha1.LeaseNamespace, c.NodeName, cleanupAttempts)
+	return fmt.Errorf("delete lease %s/%s: it was renewed or the API server was busy %d times in a row", fettlev1alpha1.LeaseNamespace, c.NodeName, attempts)
 }
 
 // waitIfBusy waits if err indicates that the API server is temporarily overloaded or unavailable, and reports whether

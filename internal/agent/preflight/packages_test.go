@@ -1,4 +1,4 @@
-package agent
+package preflight
 
 import (
 	"os"
@@ -32,7 +32,9 @@ func TestPreflightOfPackages(t *testing.T) {
 	if left, err := os.ReadDir(dir); err != nil || len(left) > 0 {
 		t.Errorf("the host contains %v, %v, want it empty", left, err)
 	}
-	write(t, filepath.Join(dir, "file"), "")
+	if err := os.WriteFile(filepath.Join(dir, "file"), nil, 0o600); err != nil {
+		t.Fatal(err)
+	}
 	c.LogRoot = "/file/logs"
 	if f := checkPackageDirs(host, c); f.OK || f.Detail == "" {
 		t.Errorf("%+v", f)

@@ -1,4 +1,4 @@
-package agent
+package cleanup
 
 import (
 	"errors"
@@ -9,15 +9,9 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/fettle-dev/fettle/internal/agent/statedir"
 	"github.com/fettle-dev/fettle/internal/statefile"
 )
-
-// stateSuffixes are the extensions of the agent's state files, and of the temporary files that a crash can leave.
-var stateSuffixes = []string{".json", ".key", ".tmp"}
-
-func isStateFile(e fs.DirEntry) bool {
-	return e.Type().IsRegular() && slices.Contains(stateSuffixes, filepath.Ext(e.Name()))
-}
 
 // lockForCleanup locks the state directory, if it exists, so that no agent on this host runs during the cleanup.
 func lockForCleanup(dir string) (release func(), err error) {
@@ -57,7 +51,7 @@ func removeState(dir string, emit func(string)) error {
 		if e.Name() == statefile.MarkerFile {
 			continue // removed last
 		}
-		if !isStateFile(e) {
+		if !statedir.IsStateFile(e) {
 			left = append(left, e.Name())
 			continue
 		}

@@ -1,4 +1,4 @@
-package silence
+package publish
 
 import (
 	"sync"
@@ -13,22 +13,22 @@ type outageTracker struct {
 }
 
 type outage struct {
-	// since is when the silence started. It is zero while the agent is alive.
+	// since is when the outage started. It is zero while the agent is alive.
 	since time.Time
-	// nodeMarked and hostMarked are true once the Node and the Host, respectively, show this silence.
+	// nodeMarked and hostMarked are true once the Node and the Host, respectively, show this outage.
 	nodeMarked, hostMarked bool
-	// hadAgent is true if an agent reported before the silence.
+	// hadAgent is true if an agent reported before the outage.
 	hadAgent bool
 	// eventPending is true after a failed write to the node. The write may have succeeded with its response lost, and
 	// no event was emitted.
 	eventPending bool
 	// mismatchSince is when the Node or Host started to contradict the verdict, or zero.
 	mismatchSince time.Time
-	// overdue is the start of the last silence that the Host was marked overdue for.
+	// overdue is the start of the last outage that the Host was marked overdue for.
 	overdue time.Time
 }
 
-// overdueShown reports whether the Host was already marked for this silence. An agent that runs but cannot renew its Lease
+// overdueShown reports whether the Host was already marked for this outage. An agent that runs but cannot renew its Lease
 // overwrites the mark, and a second one would start a loop of writes.
 func (s *outageTracker) overdueShown(node string, since time.Time) (shown bool) {
 	s.withOutage(node, func(p *outage) { shown = p.overdue.Equal(since) })
@@ -110,7 +110,7 @@ func (s *outageTracker) withOutage(node string, mark func(*outage)) {
 	}
 }
 
-// isEventPending reports whether the event for this silence is still due because the response to the node write was
+// isEventPending reports whether the event for this outage is still due because the response to the node write was
 // lost.
 func (s *outageTracker) isEventPending(node string) (unsure bool) {
 	s.withOutage(node, func(p *outage) { unsure = p.eventPending })

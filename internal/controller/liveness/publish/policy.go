@@ -1,4 +1,4 @@
-package silence
+package publish
 
 import (
 	"context"
@@ -33,7 +33,7 @@ const (
 	countsWriteInterval = 15 * time.Second
 )
 
-// PolicySyncer passes the FleetPolicy's silence settings to the fleet evaluator. It publishes the verdict as
+// PolicySyncer passes the FleetPolicy's spec.silence to the fleet evaluator. It publishes the verdict as
 // events and, if the policy exists, in its status.
 type PolicySyncer struct {
 	Cache     client.Reader
@@ -132,11 +132,11 @@ func PolicyOf(policy *fettlev1alpha1.FleetPolicy, defaults breaker.Limits) break
 	if policy == nil || policy.Spec.Silence == nil {
 		return out
 	}
-	silence := policy.Spec.Silence
+	spec := policy.Spec.Silence
 	for _, set := range []struct {
 		from *metav1.Duration
 		to   *time.Duration
-	}{{silence.Window, &out.Limits.Window}, {silence.Cooldown, &out.Limits.Cooldown}} {
+	}{{spec.Window, &out.Limits.Window}, {spec.Cooldown, &out.Limits.Cooldown}} {
 		if set.from != nil {
 			*set.to = set.from.Duration
 		}
@@ -145,15 +145,15 @@ func PolicyOf(policy *fettlev1alpha1.FleetPolicy, defaults breaker.Limits) break
 		from *int32
 		to   *int
 	}{
-		{silence.MaxPerWindow, &out.Limits.MaxSilences},
-		{silence.MaxPercentPerWindow, &out.Limits.MaxSilencesPercent},
-		{silence.SuspendAbovePercent, &out.Limits.SuspendAbovePercent},
+		{spec.MaxPerWindow, &out.Limits.MaxMarked},
+		{spec.MaxPercentPerWindow, &out.Limits.MaxMarkedPercent},
+		{spec.SuspendAbovePercent, &out.Limits.SuspendAbovePercent},
 	} {
 		if set.from != nil {
 			*set.to = int(*set.from)
 		}
 	}
-	if o := silence.Override; o != nil {
+	if o := spec.Override; o != nil {
 		out.Override = breaker.Override{Verdict: breaker.Verdict(o.Verdict), Until: overrideEnd(policy, o.Until.Time), Reason: o.Reason}
 	}
 	return out

@@ -1,4 +1,4 @@
-package silence
+package publish
 
 import (
 	"context"
@@ -59,7 +59,7 @@ func (m *Marker) Forget(node string) {
 type HostUpdate struct {
 	// hostReason and hostMessage are set on the Host with Ready=Unknown. If they are empty, the Host is not updated.
 	hostReason, hostMessage string
-	// since is when an overdue silence started.
+	// since is when an overdue outage started.
 	since time.Time
 	// RequeueAfter is the delay before the next reconcile, or 0 for none.
 	RequeueAfter time.Duration
@@ -85,13 +85,13 @@ func (m *Marker) MarkNode(ctx context.Context, node *corev1.Node, host *fettlev1
 	}
 	switch {
 	case verdict.State == liveness.Silent:
-		return m.markSilent(ctx, node, host, silenceCause{since: verdict.Since, event: eventAgentSilent, host: HostUpdate{hostReason: fettlev1alpha1.ReasonHostStatusUnknown, hostMessage: silentMessage}})
+		return m.markSilent(ctx, node, host, outageCause{since: verdict.Since, event: eventAgentSilent, host: HostUpdate{hostReason: fettlev1alpha1.ReasonHostStatusUnknown, hostMessage: silentMessage}})
 	case verdict.State == liveness.NeverReported:
 		if host.Status.Agent != nil { // the agent has reported, and the verdict will catch up
 			return node, HostUpdate{}, nil
 		}
 		// The node may still have conditions from an agent that died before it could report to this Host.
-		return m.markSilent(ctx, node, host, silenceCause{since: verdict.Since, event: eventAgentSilent, absent: true, host: HostUpdate{hostReason: fettlev1alpha1.ReasonHostNeverReported, hostMessage: absentMessage}})
+		return m.markSilent(ctx, node, host, outageCause{since: verdict.Since, event: eventAgentSilent, absent: true, host: HostUpdate{hostReason: fettlev1alpha1.ReasonHostNeverReported, hostMessage: absentMessage}})
 	case !boots.UnreportedSince.IsZero():
 		return m.markRebooted(ctx, node, host, boots.UnreportedSince)
 	case boots.Undecided:
@@ -120,16 +120,16 @@ func (m *Marker) MarkHost(ctx context.Context, host *fettlev1alpha1.Host, s Host
 	return nil
 }
 
-// silenceCause describes why an agent's conditions are out of date, and how to report that.
-type silenceCause struct {
+// outageCause describes why an agent's conditions are out of date, and how to report that.
+type outageCause struct {
 	since time.Time
-	event silenceEvent
+	event outageEvent
 	host  HostUpdate
 	// absent is true if no agent has ever reported.
 	absent bool
 }
 
-func (m *Marker) markSilent(ctx context.Context, node *corev1.Node, host *fettlev1alpha1.Host, s silenceCause) (*corev1.Node, HostUpdate, error) {
+func (m *Marker) markSilent(ctx context.Context, node *corev1.Node, host *fettlev1alpha1.Host, s outageCause) (*corev1.Node, HostUpdate, error) {
 	nodeNeedsMark, hostNeedsMark := anyAgentCondition(node, host, isReported), !hoststatus.IsUnknown(host)
 	if again := m.outages.markDelay(node.Name, s.since, nodeNeedsMark, hostNeedsMark, m.Grace, time.Now()); again > 0 {
 		return node, HostUpdate{RequeueAfter: again}, nil
@@ -158,7 +158,7 @@ func (m *Marker) markSilent(ctx context.Context, node *corev1.Node, host *fettle
 // agentConditionTypes returns the types of the agent's conditions: those that its Host lists, and those on the node
 // with Fettle's prefix. The Host may not list them all, because it is new or the agent died before updating it. A
 // HeartbeatImpaired condition is excluded. It comes from a live agent that cannot renew its Lease, so it is accurate
-// and explains the silence.
+// and explains the outage.
 func agentConditionTypes(node *corev1.Node, host *fettlev1alpha1.Host) []string {
 	types := slices.Clone(host.Status.ConditionTypes)
 	for _, c := range node.Status.Conditions {

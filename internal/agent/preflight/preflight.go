@@ -1,18 +1,33 @@
-package agent
+// Package preflight checks whether a host and its cluster meet the agent's requirements. It must not import package agent.
+package preflight
 
 import (
 	"context"
 	"fmt"
+	"log/slog"
 	"strings"
 	"time"
 
 	"github.com/google/uuid"
 
+	"github.com/fettle-dev/fettle/internal/agent/config"
 	"github.com/fettle-dev/fettle/internal/host/hostfs"
 	"github.com/fettle-dev/fettle/internal/host/systemd"
 	"github.com/fettle-dev/fettle/internal/nodewright/sealing"
 	"github.com/fettle-dev/fettle/internal/statefile"
 )
+
+// Options configures Run.
+type Options struct {
+	Config config.Config
+	// NodeName is the name of the agent's Node.
+	NodeName string
+	// Version is the version of the binary.
+	Version string
+	// Getenv reads an environment variable.
+	Getenv func(string) string
+	Log    *slog.Logger
+}
 
 // Finding is the result of checking one requirement of the agent.
 type Finding struct {
@@ -25,12 +40,12 @@ type Finding struct {
 	Detail string
 }
 
-// preflightTimeout limits each request to the host or the API server.
-const preflightTimeout = 10 * time.Second
+// timeout limits each request to the host or the API server.
+const timeout = 10 * time.Second
 
-// Preflight checks the agent's requirements on this host. It leaves nothing behind: its files have no name, and it
+// Run checks the agent's requirements on this host. It leaves nothing behind: its files have no name, and it
 // removes the unit in which it runs /bin/true. Writes to the API server are dry runs.
-func Preflight(ctx context.Context, o Options) []Finding {
+func Run(ctx context.Context, o Options) []Finding {
 	host, err := hostfs.Open(o.Config.HostRoot)
 	if err != nil {
 		return []Finding{{Need: "host root", Required: true, Detail: err.Error() + "; mount the host's root file system and pass its path with --host-root"}}
@@ -39,7 +54,7 @@ func Preflight(ctx context.Context, o Options) []Finding {
 	all := []Finding{checkHostRoot(host), checkHostProcesses(host), checkStateDir(o.Config.StateDir), checkSealingKey(o.Config.StateDir), checkPackageDirs(host, o.Config.Work), checkFileOwnership(o.Config.StateDir)}
 	all = append(all, checkStepBinary(o.Config.Work))
 	all = append(all, checkSystemd(ctx, o, host)...)
-	return append(all, checkAPIServer(ctx, o, host)...)
+	return append(all, CheckAPIServer(ctx, o, host)...)
 }
 
 func checkHostRoot(host *hostfs.Root) Finding {
@@ -99,17 +114,17 @@ func checkSystemd(ctx context.Context, o Options, host *hostfs.Root) []Finding {
 	if err := HostWorkSupport(ctx, host, o.Getenv); err != nil {
 		return []Finding{{Need: "systemd over D-Bus", Detail: err.Error()}}
 	}
-	bus := systemd.NewBus(busSocket(host, o.Getenv))
+	bus := systemd.NewBus(systemd.SocketOf(host, o.Getenv))
 	defer bus.Close()
 	reachable := Finding{Need: "systemd over D-Bus", Required: true}
 	unit := Finding{Need: "transient unit", Required: true, Detail: "skipped: systemd is unreachable"}
-	ctx, cancel := context.WithTimeout(ctx, preflightTimeout)
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	if err := bus.Reachable(ctx); err != nil {
 		reachable.Detail = err.Error() + "; in a pod, mount the host's /run/dbus"
 		return []Finding{reachable, unit}
 	}
-	reachable.OK, reachable.Detail = true, "reachable at "+busSocket(host, o.Getenv)
+	reachable.OK, reachable.Detail = true, "reachable at "+systemd.SocketOf(host, o.Getenv)
 
 	result, err := bus.Try(ctx, "fettle-preflight-"+uuid.NewString()+".service", "/bin/true")
 	switch {

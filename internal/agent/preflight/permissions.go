@@ -1,4 +1,4 @@
-package agent
+package preflight
 
 import (
 	"context"
@@ -34,7 +34,7 @@ func newPreflightClient(config *rest.Config, userAgent string) (preflightClient,
 	known := runtime.NewScheme() // only Status errors are decoded with the scheme
 	metav1.AddToGroupVersion(known, schema.GroupVersion{Version: "v1"})
 	own := rest.CopyConfig(config)
-	own.UserAgent, own.Timeout = userAgent, preflightTimeout
+	own.UserAgent, own.Timeout = userAgent, timeout
 	own.NegotiatedSerializer = serializer.NewCodecFactory(known).WithoutConversion()
 	client, err := rest.UnversionedRESTClientFor(own)
 	if err != nil {

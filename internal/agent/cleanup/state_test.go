@@ -1,4 +1,4 @@
-package agent
+package cleanup
 
 import (
 	"os"
@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/fettle-dev/fettle/internal/agent/statedir"
 	"github.com/fettle-dev/fettle/internal/statefile"
 )
 
@@ -22,10 +23,14 @@ func TestRemoveStateKeepsPackageRecords(t *testing.T) {
 		t.Fatal(err)
 	}
 	workFile := filepath.Join(dir, "work", "ledger.json")
-	for _, file := range append(slices.Clone(hostSpecificFiles), ownerFile) {
-		write(t, filepath.Join(dir, file), "")
+	for _, file := range []string{"lease-holder.json", "health.json", "baselines.json", "sealing.key", statedir.OwnerFile} {
+		if err := os.WriteFile(filepath.Join(dir, file), nil, 0o600); err != nil {
+			t.Fatal(err)
+		}
 	}
-	write(t, workFile, "")
+	if err := os.WriteFile(workFile, nil, 0o600); err != nil {
+		t.Fatal(err)
+	}
 	var output []string
 	if err := removeState(dir, func(what string) { output = append(output, what) }); err != nil {
 		t.Fatal(err)

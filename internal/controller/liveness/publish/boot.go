@@ -1,4 +1,4 @@
-package silence
+package publish
 
 import (
 	"context"
@@ -93,7 +93,7 @@ func (m *Marker) markRebooted(ctx context.Context, node *corev1.Node, host *fett
 	if !hoststatus.BelongsTo(liveHost, liveNode) || hoststatus.BootID(liveHost) != hoststatus.BootID(host) {
 		return node, HostUpdate{RequeueAfter: staleCacheDelay}, nil
 	}
-	return m.markSilent(ctx, liveNode, liveHost, silenceCause{
+	return m.markSilent(ctx, liveNode, liveHost, outageCause{
 		since: since, event: eventAgentBehindBoot, host: HostUpdate{hostReason: fettlev1alpha1.ReasonHostStatusUnknown, hostMessage: rebootedMessage},
 	})
 }

@@ -1,4 +1,4 @@
-package agent
+package preflight
 
 import (
 	"context"
@@ -14,11 +14,12 @@ import (
 	"github.com/fettle-dev/fettle/internal/host/hostfs"
 )
 
-func checkAPIServer(ctx context.Context, o Options, host *hostfs.Root) []Finding {
+// CheckAPIServer is the part of Run that concerns the cluster.
+func CheckAPIServer(ctx context.Context, o Options, host *hostfs.Root) []Finding {
 	reachable := Finding{Need: "API server", Required: true}
 	renewer := credential.New(credential.Options{StateDir: o.Config.StateDir, Node: o.NodeName, Log: slog.New(slog.DiscardHandler)})
 	connector := &kubeclient.Connector{
-		Source: sourceOf(o, host), NodeName: o.NodeName, UserAgent: preflightUserAgent(o), Authenticate: renewer.Use, Log: o.Log,
+		Source: kubeclient.NewSource(o.Config.Kubeconfig, o.Getenv, host.ReadFile), NodeName: o.NodeName, UserAgent: userAgent(o), Authenticate: renewer.Use, Log: o.Log,
 	}
 	found, err := connector.Try(ctx)
 	switch {
@@ -32,7 +33,7 @@ func checkAPIServer(ctx context.Context, o Options, host *hostfs.Root) []Finding
 		return []Finding{reachable}
 	}
 	reachable.OK, reachable.Detail = true, found.Config.Host+" from "+found.Origin
-	api, err := newPreflightClient(found.Config, preflightUserAgent(o))
+	api, err := newPreflightClient(found.Config, userAgent(o))
 	if err != nil {
 		reachable.OK, reachable.Detail = false, err.Error()
 		return []Finding{reachable}
@@ -40,7 +41,7 @@ func checkAPIServer(ctx context.Context, o Options, host *hostfs.Root) []Finding
 	return append([]Finding{reachable, checkToken(renewer.Status())}, api.checkPermissions(ctx, o.NodeName, o.Config.ConditionTypes(), renewer)...)
 }
 
-func preflightUserAgent(o Options) string { return "fettle-nodeagent/" + o.Version + " (preflight)" }
+func userAgent(o Options) string { return "fettle-nodeagent/" + o.Version + " (preflight)" }
 
 // checkToken reports when the agent's token expires and who renews it.
 func checkToken(s credential.Status) Finding {

@@ -1,3 +1,0 @@
-// Package silence publishes the verdicts of package monitor. Marker sets the conditions of a silent or rebooted agent to
-// Unknown, on its Node and its Host. PolicySyncer passes the FleetPolicy to the monitor, and reports the fleet verdict.
-package silence
