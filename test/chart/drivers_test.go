@@ -12,6 +12,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/decide/nodemeta"
 	"github.com/fettle-dev/fettle/internal/decide/tolerations"
 	"github.com/fettle-dev/fettle/internal/plugin/fleet"
+	"github.com/fettle-dev/fettle/internal/plugin/status"
 	"github.com/fettle-dev/fettle/test/manual"
 )
 
@@ -52,7 +53,7 @@ func TestValuesForTheGPUOperatorTolerateEveryShippedTaint(t *testing.T) {
 	if taint, blocks := tolerations.BlockingTaint(guide.DaemonSets.Tolerations, all, tolerations.WithoutComparison); blocks {
 		t.Errorf("the guide does not tolerate %s", taint.ToString())
 	}
-	warnings := o.Status(fleet.Hints{}).Warnings
+	warnings := status.Of(&o, fleet.Hints{}).Warnings
 	if len(warnings) != 1 {
 		t.Fatalf("want one warning, got %v", warnings)
 	}

@@ -16,6 +16,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/decide/nodemeta"
 	"github.com/fettle-dev/fettle/internal/packages/stages"
 	pluginfleet "github.com/fettle-dev/fettle/internal/plugin/fleet"
+	"github.com/fettle-dev/fettle/internal/plugin/history"
 	"github.com/fettle-dev/fettle/test/e2e/stack"
 	"github.com/fettle-dev/fettle/test/fleet"
 	"github.com/fettle-dev/fettle/test/must"
@@ -64,7 +65,7 @@ func (p *capacityPool) assertLost(unit string, want map[string]float64) {
 	}
 }
 
-func (p *capacityPool) retrospective() pluginfleet.Retrospective {
+func (p *capacityPool) retrospective() history.Retrospective {
 	var nodes corev1.NodeList
 	var maintenances fettlev1alpha1.MaintenanceList
 	var watchdog coordinationv1.Lease
@@ -72,7 +73,7 @@ func (p *capacityPool) retrospective() pluginfleet.Retrospective {
 	must.NoError(p.t, p.f.List(p.t.Context(), &maintenances))
 	must.NoError(p.t, p.f.Get(p.t.Context(), client.ObjectKey{Namespace: fettlev1alpha1.LeaseNamespace, Name: fettlev1alpha1.CanaryLease}, &watchdog))
 	o := pluginfleet.Objects{Now: time.Now(), Nodes: nodes.Items, Maintenances: maintenances.Items, Watchdog: &watchdog}
-	return o.Retrospective(p.began)
+	return history.OfFleet(&o, p.began)
 }
 
 func (p *capacityPool) assertHistory(count int, seconds float64) {

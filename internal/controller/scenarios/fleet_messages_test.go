@@ -11,6 +11,9 @@ import (
 
 	"github.com/fettle-dev/fettle/internal/decide/maintenance"
 	plugin "github.com/fettle-dev/fettle/internal/plugin/fleet"
+	"github.com/fettle-dev/fettle/internal/plugin/status"
+	"github.com/fettle-dev/fettle/internal/plugin/tickets"
+	"github.com/fettle-dev/fettle/internal/plugin/why"
 	"github.com/fettle-dev/fettle/test/must"
 	"github.com/fettle-dev/fettle/test/tier"
 )
@@ -22,8 +25,8 @@ func (g *gpuFleet) messagesAbout(i int) (all string, ready bool) {
 	must.NoError(g.t, err)
 	g.loader.LoadDrains(g.t.Context(), o, "")
 	o.NodePods = g.loader.LoadNodePods(g.t.Context(), o, g.Name(i))
-	why, _ := o.WhyNode(g.Name(i), plugin.Hints{})
-	outputs := []any{why, o.Status(plugin.Hints{}), o.Ticket(g.Name(i), "", plugin.Hints{}), o.ListMaintenances(false)}
+	why, _ := why.Node(o, g.Name(i), plugin.Hints{})
+	outputs := []any{why, status.Of(o, plugin.Hints{}), tickets.Of(o, g.Name(i), "", plugin.Hints{}), o.ListMaintenances(false)}
 	for n := range o.Nodes {
 		if node := &o.Nodes[n]; node.Name == g.Name(i) {
 			outputs = append(outputs, node.Status.Conditions)

@@ -14,6 +14,8 @@ import (
 
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
 	plugin "github.com/fettle-dev/fettle/internal/plugin/fleet"
+	"github.com/fettle-dev/fettle/internal/plugin/status"
+	"github.com/fettle-dev/fettle/internal/plugin/tickets"
 	"github.com/fettle-dev/fettle/test/must"
 )
 
@@ -142,32 +144,32 @@ func (g *gpuFleet) rebooted() nodeSet {
 }
 
 // ticketList is the list of `kubectl fettle ticket`.
-func (g *gpuFleet) ticketList() []plugin.Ticket {
-	o, err := g.loader.Load(g.t.Context(), plugin.TicketParts)
+func (g *gpuFleet) ticketList() []tickets.Ticket {
+	o, err := g.loader.Load(g.t.Context(), tickets.TicketParts)
 	must.NoError(g.t, err)
-	return o.Tickets(plugin.Hints{}).Tickets
+	return tickets.List(o, plugin.Hints{}).Tickets
 }
 
 // tickets is the nodes in the ticketList, with those in the ticket of a rack.
 func (g *gpuFleet) tickets() nodeSet {
-	return g.ticketsWhere("in the ticket list", func(plugin.Ticket) bool { return true })
+	return g.ticketsWhere("in the ticket list", func(tickets.Ticket) bool { return true })
 }
 
 func (g *gpuFleet) safeToSwitchOff() nodeSet {
-	return g.ticketsWhere("safe to switch off", func(t plugin.Ticket) bool { return t.SafeToSwitchOff.Status == metav1.ConditionTrue })
+	return g.ticketsWhere("safe to switch off", func(t tickets.Ticket) bool { return t.SafeToSwitchOff.Status == metav1.ConditionTrue })
 }
 
-func (g *gpuFleet) ticketsWhere(property string, has func(plugin.Ticket) bool) nodeSet {
+func (g *gpuFleet) ticketsWhere(property string, has func(tickets.Ticket) bool) nodeSet {
 	return nodeSet{property, func() []int {
-		var tickets []plugin.Ticket
+		var listed []tickets.Ticket
 		for _, t := range g.ticketList() {
-			tickets = append(tickets, t)
+			listed = append(listed, t)
 			if t.Rack != nil {
-				tickets = append(tickets, t.Rack.Nodes...)
+				listed = append(listed, t.Rack.Nodes...)
 			}
 		}
 		return slices.DeleteFunc(g.all(), func(i int) bool {
-			return !slices.ContainsFunc(tickets, func(t plugin.Ticket) bool { return t.Node == g.Name(i) && has(t) })
+			return !slices.ContainsFunc(listed, func(t tickets.Ticket) bool { return t.Node == g.Name(i) && has(t) })
 		})
 	}}
 }
@@ -175,11 +177,11 @@ func (g *gpuFleet) ticketsWhere(property string, has func(plugin.Ticket) bool) n
 // problems is the nodes that `kubectl fettle status` lists with a command.
 func (g *gpuFleet) problems() nodeSet {
 	return nodeSet{"in the status", func() []int {
-		o, err := g.loader.Load(g.t.Context(), plugin.StatusParts)
+		o, err := g.loader.Load(g.t.Context(), status.Parts)
 		must.NoError(g.t, err)
-		problems := o.Status(plugin.Hints{}).Problems
+		problems := status.Of(o, plugin.Hints{}).Problems
 		return slices.DeleteFunc(g.all(), func(i int) bool {
-			return !slices.ContainsFunc(problems, func(p plugin.Problem) bool { return p.Command != "" && slices.Contains(p.Nodes, g.Name(i)) })
+			return !slices.ContainsFunc(problems, func(p status.Problem) bool { return p.Command != "" && slices.Contains(p.Nodes, g.Name(i)) })
 		})
 	}}
 }

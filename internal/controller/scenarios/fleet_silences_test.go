@@ -13,6 +13,8 @@ import (
 	"github.com/fettle-dev/fettle/internal/decide/maintenance"
 	"github.com/fettle-dev/fettle/internal/decide/ticket"
 	plugin "github.com/fettle-dev/fettle/internal/plugin/fleet"
+	"github.com/fettle-dev/fettle/internal/plugin/status"
+	"github.com/fettle-dev/fettle/internal/plugin/tickets"
 	"github.com/fettle-dev/fettle/test/fleet"
 	"github.com/fettle-dev/fettle/test/must"
 	"github.com/fettle-dev/fettle/test/tier"
@@ -34,8 +36,8 @@ func (g *gpuFleet) silence(fault fettlev1alpha1.HostCheck, d time.Duration, node
 
 // ticketsOnlyFor is the nodes whose ticket, alert and status name only this fault.
 func (g *gpuFleet) ticketsOnlyFor(reason, part string) nodeSet {
-	return g.ticketsWhere("with a ticket for "+reason+" on "+part, func(t plugin.Ticket) bool {
-		o, err := g.loader.LoadNamed(g.t.Context(), plugin.TicketParts, t.Node)
+	return g.ticketsWhere("with a ticket for "+reason+" on "+part, func(t tickets.Ticket) bool {
+		o, err := g.loader.LoadNamed(g.t.Context(), tickets.TicketParts, t.Node)
 		must.NoError(g.t, err)
 		alert := ticket.List(ticket.Fleet{Nodes: o.Nodes, Hosts: o.Hosts, History: plugin.History(o.Maintenances)}, o.Now)[0]
 		got := slices.Concat([]string{o.Summarize()[0].Reason, alert.Reason}, alert.Parts)
@@ -203,12 +205,12 @@ func TestSilenceOfAPoolEndsTheStormForTheRealFault(t *testing.T) {
 }
 
 func (g *gpuFleet) objects() *plugin.Objects {
-	o, err := g.loader.Load(g.t.Context(), plugin.StatusParts)
+	o, err := g.loader.Load(g.t.Context(), status.Parts)
 	must.NoError(g.t, err)
 	return o
 }
 
-func (g *gpuFleet) status() plugin.Status { return g.objects().Status(plugin.Hints{}) }
+func (g *gpuFleet) status() status.Status { return status.Of(g.objects(), plugin.Hints{}) }
 
 // silenceAdvice returns the distinct commands with which status offers to silence a fault.
 func (g *gpuFleet) silenceAdvice() (commands []string) {

@@ -12,13 +12,15 @@ import (
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	plugin "github.com/fettle-dev/fettle/internal/plugin/fleet"
+	"github.com/fettle-dev/fettle/internal/plugin/status"
+	"github.com/fettle-dev/fettle/internal/plugin/tickets"
 	"github.com/fettle-dev/fettle/test/fleet"
 	"github.com/fettle-dev/fettle/test/must"
 	"github.com/fettle-dev/fettle/test/tier"
 )
 
 func (g *gpuFleet) openWithTicket() nodeSet {
-	return g.ticketsWhere("open with a ticket", func(t plugin.Ticket) bool { return t.Open })
+	return g.ticketsWhere("open with a ticket", func(t tickets.Ticket) bool { return t.Open })
 }
 
 // notificationsAre checks the number of values of the label ticket_group.
@@ -40,9 +42,9 @@ func (g *gpuFleet) notificationsAre(want int) check {
 // statusHas checks that the problems of `kubectl fettle status` have each text, or lack it if it starts with "!".
 func (g *gpuFleet) statusHas(texts ...string) check {
 	return func(ctx context.Context) error {
-		o, err := g.loader.Load(ctx, plugin.StatusParts)
+		o, err := g.loader.Load(ctx, status.Parts)
 		must.NoError(g.t, err)
-		problems := fmt.Sprint(o.Status(plugin.Hints{Program: "kubectl fettle"}).Problems)
+		problems := fmt.Sprint(status.Of(o, plugin.Hints{Program: "kubectl fettle"}).Problems)
 		for _, text := range texts {
 			if text, unwanted := strings.CutPrefix(text, "!"); strings.Contains(problems, text) == unwanted {
 				return fmt.Errorf("the problems have %q: %t, in %s", text, unwanted, problems)
@@ -73,7 +75,7 @@ func TestFleetListsALastingFaultWithoutARule(t *testing.T) {
 }
 
 func (g *gpuFleet) askedToEndJobs() nodeSet {
-	return g.ticketsWhere("with a ticket about its jobs", func(t plugin.Ticket) bool {
+	return g.ticketsWhere("with a ticket about its jobs", func(t tickets.Ticket) bool {
 		return t.WaitsFor == "pods" && strings.HasPrefix(t.Tasks[0].Action, "end the node's jobs if they hang") &&
 			strings.Contains(t.NextSteps()[0].Commands[0], "kubectl drain")
 	})

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
-	plugin "github.com/fettle-dev/fettle/internal/plugin/fleet"
+	"github.com/fettle-dev/fettle/internal/plugin/tickets"
 	"github.com/fettle-dev/fettle/test/fleet"
 	"github.com/fettle-dev/fettle/test/must"
 	"github.com/fettle-dev/fettle/test/tier"
@@ -19,9 +19,9 @@ func TestFleetSkipsStepsThatAHostCannotRun(t *testing.T) {
 		fleetSetup{gpuNodes: 8}.runAs(t, fault.Reason, func(g *gpuFleet) {
 			must.NoError(g.t, g.SetWorkOff(g.t.Context(), 0, "DBusDenied"))
 			g.fail(fault, 0)
-			namesCause := func(t plugin.Ticket) bool {
+			namesCause := func(t tickets.Ticket) bool {
 				m := t.Faults[0].Maintenance
-				return m != nil && len(m.Attempts) > 0 && strings.Contains(plugin.DescribeAttempt(&m.Attempts[0]), "DBusDenied")
+				return m != nil && len(m.Attempts) > 0 && strings.Contains(tickets.DescribeAttempt(&m.Attempts[0]), "DBusDenied")
 			}
 			g.within(5*time.Minute, g.ticketsWhere("names the cause", namesCause).are(0))
 			g.after(time.Hour, g.tickets().are(0), g.rebooted().none())

@@ -18,6 +18,8 @@ import (
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/decide/ticket"
 	plugin "github.com/fettle-dev/fettle/internal/plugin/fleet"
+	"github.com/fettle-dev/fettle/internal/plugin/status"
+	"github.com/fettle-dev/fettle/internal/plugin/tickets"
 	"github.com/fettle-dev/fettle/test/must"
 	"github.com/fettle-dev/fettle/test/programs"
 	"github.com/fettle-dev/fettle/test/simcluster"
@@ -111,18 +113,18 @@ func (c *cloud) report(fault fettlev1alpha1.HostCheck, i int) {
 // hasProviderTicket checks that the ticket list, the alert and the status agree that the first node waits for its provider.
 func (c *cloud) hasProviderTicket(reason, advice string) check {
 	return func(ctx context.Context) error {
-		o, err := c.loader.Load(ctx, plugin.StatusParts|plugin.TicketParts)
+		o, err := c.loader.Load(ctx, status.Parts|tickets.TicketParts)
 		if err != nil {
 			return err
 		}
-		tickets := o.Tickets(plugin.Hints{}).Tickets
+		tickets := tickets.List(o, plugin.Hints{}).Tickets
 		alerts := ticket.List(ticket.Fleet{Nodes: o.Nodes, Hosts: o.Hosts, History: plugin.History(o.Maintenances)}, o.Now)
 		if len(tickets) != 1 || len(alerts) != 1 {
 			return fmt.Errorf("got %d tickets and %d alerts, want one of each", len(tickets), len(alerts))
 		}
 		t := tickets[0]
-		problems := o.Status(plugin.Hints{}).Problems
-		pointsToTicket := func(p plugin.Problem) bool {
+		problems := status.Of(o, plugin.Hints{}).Problems
+		pointsToTicket := func(p status.Problem) bool {
 			return p.Reason == "AwaitsProvider" && strings.HasSuffix(p.Command, "ticket "+c.Name(0))
 		}
 		switch {

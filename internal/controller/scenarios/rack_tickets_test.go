@@ -7,16 +7,16 @@ import (
 	"testing"
 	"time"
 
-	plugin "github.com/fettle-dev/fettle/internal/plugin/fleet"
+	"github.com/fettle-dev/fettle/internal/plugin/tickets"
 	"github.com/fettle-dev/fettle/test/tier"
 )
 
 // rackTicket is the nodes in the ticket of a rack. It is empty unless the rack has exactly one.
 func (g *gpuFleet) rackTicket(rack int) nodeSet {
 	return nodeSet{"in the one ticket of the rack " + rackName(rack), func() []int {
-		found := slices.DeleteFunc(g.ticketList(), func(t plugin.Ticket) bool { return t.Rack == nil || t.Rack.Name != rackName(rack) })
+		found := slices.DeleteFunc(g.ticketList(), func(t tickets.Ticket) bool { return t.Rack == nil || t.Rack.Name != rackName(rack) })
 		return slices.DeleteFunc(g.all(), func(i int) bool {
-			return len(found) != 1 || !slices.ContainsFunc(found[0].Rack.Nodes, func(t plugin.Ticket) bool { return t.Node == g.Name(i) })
+			return len(found) != 1 || !slices.ContainsFunc(found[0].Rack.Nodes, func(t tickets.Ticket) bool { return t.Node == g.Name(i) })
 		})
 	}}
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/fettle-dev/fettle/internal/packages/stages"
 	plugin "github.com/fettle-dev/fettle/internal/plugin/fleet"
+	"github.com/fettle-dev/fettle/internal/plugin/status"
 	"github.com/fettle-dev/fettle/test/fleet"
 	"github.com/fettle-dev/fettle/test/must"
 	"github.com/fettle-dev/fettle/test/simcluster"
@@ -24,9 +25,9 @@ func (p *pool) assertStatus(d time.Duration, want string) {
 	loader := &plugin.Loader{Kube: kube, Namespace: namespace}
 	var states []string
 	for end := time.Now().Add(d); time.Now().Before(end); time.Sleep(10 * time.Second) {
-		o, err := loader.Load(p.t.Context(), plugin.StatusParts)
+		o, err := loader.Load(p.t.Context(), status.Parts)
 		must.NoError(p.t, err)
-		s := o.Status(plugin.Hints{})
+		s := status.Of(o, plugin.Hints{})
 		var reasons []string
 		for _, entry := range s.Problems {
 			reasons = append(reasons, entry.Reason)

@@ -7,30 +7,31 @@ import (
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/decide/maintenance"
+	"github.com/fettle-dev/fettle/internal/decide/status"
 	"github.com/fettle-dev/fettle/internal/decide/ticket"
 	"github.com/fettle-dev/fettle/internal/reasons"
 	"github.com/fettle-dev/fettle/internal/reasons/builtin"
 	"github.com/fettle-dev/fettle/internal/text"
 )
 
-// adviceIn returns what to do about a reason, or "" if the table does not have it.
-func adviceIn(table reasons.Table, reason string) string {
+// AdviceIn returns what to do about a reason, or "" if the table does not have it.
+func AdviceIn(table reasons.Table, reason string) string {
 	return reasons.Plain(table.Find(reason).Fix())
 }
 
 // Reasons of the agent's check of its own work. Their commands are for a host without a cluster.
 const (
-	reasonWorkFailed  = "WorkFailed"
-	reasonHostDrifted = "HostDrifted"
+	ReasonWorkFailed  = "WorkFailed"
+	ReasonHostDrifted = "HostDrifted"
 	reasonPlanInvalid = "PlanInvalid"
 )
 
 func isAboutPackages(reason string) bool {
-	return reason == reasonWorkFailed || reason == reasonHostDrifted || reason == reasonPlanInvalid
+	return reason == ReasonWorkFailed || reason == ReasonHostDrifted || reason == reasonPlanInvalid
 }
 
-// agentCommandFor returns the agent's command for the reason of a check, or no arguments if there is none.
-func agentCommandFor(c *fettlev1alpha1.HostCheck) (when string, args []string) {
+// AgentCommandFor returns the agent's command for the reason of a check, or no arguments if there is none.
+func AgentCommandFor(c *fettlev1alpha1.HostCheck) (when string, args []string) {
 	if isAboutPackages(c.Reason) {
 		return "", nil
 	}
@@ -44,17 +45,17 @@ func agentCommandFor(c *fettlev1alpha1.HostCheck) (when string, args []string) {
 
 // treatment is what Maintenances do about the faults of a node.
 type treatment struct {
-	// failed are the steps that have not cured the node, and pending those that run or will run.
-	failed, pending []fettlev1alpha1.StepAction
+	// Failed are the steps that have not cured the node, and pending those that run or will run.
+	Failed, pending []fettlev1alpha1.StepAction
 	// awaitsJobs is true if a repair starts only when the node's jobs have ended.
 	awaitsJobs bool
 }
 
-func treatmentOf(history []*fettlev1alpha1.Maintenance) (t treatment) {
+func TreatmentOf(history []*fettlev1alpha1.Maintenance) (t treatment) {
 	for i, m := range history {
 		persists := i == len(history)-1 && m.Status.Reason == maintenance.FaultPersists
 		if IsOpen(m) || persists {
-			t.failed = append(t.failed, failedSteps(m)...)
+			t.Failed = append(t.Failed, FailedSteps(m)...)
 		}
 		if m.Active() || maintenance.WaitsClosed(m) && ticket.AwaitsSlotOrJobs(m) {
 			t.pending = append(t.pending, Steps(&m.Spec)...)
@@ -66,8 +67,8 @@ func treatmentOf(history []*fettlev1alpha1.Maintenance) (t treatment) {
 	return t
 }
 
-// failedSteps returns the actions that a Maintenance has run without success, or has skipped because the fault returned after them.
-func failedSteps(m *fettlev1alpha1.Maintenance) (actions []fettlev1alpha1.StepAction) {
+// FailedSteps returns the actions that a Maintenance has run without success, or has skipped because the fault returned after them.
+func FailedSteps(m *fettlev1alpha1.Maintenance) (actions []fettlev1alpha1.StepAction) {
 	if r := m.Spec.Repair; r != nil {
 		for i := range min(int(r.FirstStep), len(m.Spec.Steps)) {
 			actions = append(actions, m.Spec.Steps[i].Action())
@@ -82,27 +83,36 @@ func failedSteps(m *fettlev1alpha1.Maintenance) (actions []fettlev1alpha1.StepAc
 	return actions
 }
 
-// mayWaitInVain reports whether a repair waits for jobs that a fault may have made hang.
-func (t treatment) mayWaitInVain(reason string) bool {
+// MayWaitInVain reports whether a repair waits for jobs that a fault may have made hang.
+func (t treatment) MayWaitInVain(reason string) bool {
 	return t.awaitsJobs && builtin.Reason(reason).MayHangJobs()
 }
 
-// advise returns what is left for a person to do about a reason, and how to diagnose it. Either can be empty.
-func (t treatment) advise(reason string) (action, diagnosis string) {
+// Advise returns what is left for a person to do about a reason, and how to diagnose it. Either can be empty.
+func (t treatment) Advise(reason string) (action, diagnosis string) {
 	r := builtin.Reason(reason)
 	// A reboot also resets the devices and restarts the services.
 	isRemedy := func(step fettlev1alpha1.StepAction) bool {
 		return r.Remedy.Step != "" && (step == r.Remedy.Step || maintenance.Reboots(step))
 	}
 	switch {
-	case t.mayWaitInVain(reason):
+	case t.MayWaitInVain(reason):
 		action = "end the node's jobs if they hang, because the repair waits for them" + text.Prefixed("; if the fault stays, ", r.Action)
 	case slices.ContainsFunc(t.pending, isRemedy):
 		action = "wait for the Maintenance" + text.Prefixed("; if the fault stays, ", r.Action)
-	case slices.ContainsFunc(t.failed, isRemedy):
+	case slices.ContainsFunc(t.Failed, isRemedy):
 		action = cmp.Or(r.Action, "find the cause, because the repair has not cured the fault")
 	default:
 		action = r.Fix()
 	}
 	return reasons.Plain(action), reasons.Plain(r.Diagnosis)
+}
+
+func AdviceFor(w Wait) string {
+	for _, c := range status.Conditions {
+		if advice := AdviceIn(c.Reasons, w.Reason); c.Type == w.Type && advice != "" {
+			return "For " + w.Reason + ": " + advice
+		}
+	}
+	return ""
 }

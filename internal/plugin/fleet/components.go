@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/Masterminds/semver/v3"
-	coordinationv1 "k8s.io/api/coordination/v1"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/utils/ptr"
@@ -24,15 +23,9 @@ type Component struct {
 	// Version is the tag of the image.
 	Version string `json:"version"`
 
-	created  time.Time
-	selector *metav1.LabelSelector
+	Created  time.Time
+	Selector *metav1.LabelSelector
 }
-
-const (
-	nameLabel          = "app.kubernetes.io/name"
-	controllerName     = "controller"
-	controllerSelector = nameLabel + "=" + controllerName
-)
 
 // Components returns the workloads, sorted by name.
 func (o *Objects) Components() []Component {
@@ -41,14 +34,14 @@ func (o *Objects) Components() []Component {
 		d := &o.Deployments[i]
 		components = append(components, Component{
 			Kind: "Deployment", Name: d.Name, Ready: int(d.Status.ReadyReplicas), Desired: int(ptr.Deref(d.Spec.Replicas, 1)),
-			Version: imageTag(&d.Spec.Template.Spec), created: d.CreationTimestamp.Time, selector: d.Spec.Selector,
+			Version: imageTag(&d.Spec.Template.Spec), Created: d.CreationTimestamp.Time, Selector: d.Spec.Selector,
 		})
 	}
 	for i := range o.DaemonSets {
 		d := &o.DaemonSets[i]
 		components = append(components, Component{
 			Kind: "DaemonSet", Name: d.Name, Ready: int(d.Status.NumberReady), Desired: int(d.Status.DesiredNumberScheduled),
-			Version: imageTag(&d.Spec.Template.Spec), created: d.CreationTimestamp.Time, selector: d.Spec.Selector,
+			Version: imageTag(&d.Spec.Template.Spec), Created: d.CreationTimestamp.Time, Selector: d.Spec.Selector,
 		})
 	}
 	slices.SortFunc(components, func(a, b Component) int { return cmp.Compare(a.Name, b.Name) })
@@ -103,53 +96,18 @@ func release(version string) *semver.Version {
 	return parsed
 }
 
-// leaseSlack is added to the duration of a Lease, because the user's clock differs from the controller's.
-const leaseSlack = time.Minute
+// LeaseSlack is added to the duration of a Lease, because the user's clock differs from the controller's.
+const LeaseSlack = time.Minute
 
-func (o *Objects) valid(lease *coordinationv1.Lease) bool {
-	if lease == nil || lease.Spec.RenewTime == nil {
-		return false
-	}
-	return o.Now.Sub(lease.Spec.RenewTime.Time) < time.Duration(ptr.Deref(lease.Spec.LeaseDurationSeconds, 0))*time.Second+leaseSlack
-}
+// startTime is how long a pod, an agent or a leader may take to start before that is a problem.
+const startTime = 2 * time.Minute
 
-func (o *Objects) leader() string {
-	if !o.valid(o.Leader) {
-		return ""
-	}
-	return ptr.Deref(o.Leader.Spec.HolderIdentity, "")
-}
+// ReasonStarting marks a part of Fettle that is within its startTime.
+const ReasonStarting = "Starting"
 
-// controllerProblem returns a problem if no controller is active. It reports nothing if the Leases may be unreadable.
-func (o *Objects) controllerProblem(hints Hints) *Problem {
-	unelected := o.valid(o.Watchdog) && !o.valid(o.Leader)
-	unread := o.Leader == nil && (len(o.Unread) > 0 || o.Namespace == "")
-	if o.leader() != "" || unelected || unread {
-		return nil
-	}
-	p := &Problem{
-		Subject: "controller", Reason: "NoLeader", Message: "no controller is active, so taints and rollouts do not change",
-		Command: hints.Kubectl("describe", "pods", "-n", o.Namespace, "-l", controllerSelector),
-	}
-	if o.isElecting() {
-		p.Reason = reasonStarting
-		p.Message = "a leader is being elected"
-	}
-	return p
-}
+func (o *Objects) IsRecent(t time.Time) bool { return o.Now.Sub(t) < startTime }
 
-// handoverTime is how long the leader Lease may stay released. The standby takes it last, after about 15 seconds.
-const handoverTime = 30 * time.Second
-
-// isElecting reports whether a controller is about to lead, after an installation or an orderly stop of the last leader.
-func (o *Objects) isElecting() bool {
-	if o.isInstalling() {
-		return true
-	}
-	if o.Leader == nil || o.Leader.Spec.RenewTime == nil {
-		return false
-	}
-	released := ptr.Deref(o.Leader.Spec.HolderIdentity, "") == "" && o.Now.Sub(o.Leader.Spec.RenewTime.Time) < handoverTime
-	hasCandidate := slices.ContainsFunc(o.Components(), func(c Component) bool { return c.Kind == "Deployment" && c.Desired > 0 })
-	return released && hasCandidate
+// IsInstalling reports whether a workload of Fettle has just been created.
+func (o *Objects) IsInstalling() bool {
+	return slices.ContainsFunc(o.Components(), func(c Component) bool { return o.IsRecent(c.Created) })
 }

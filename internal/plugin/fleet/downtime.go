@@ -22,15 +22,15 @@ const (
 	reasonRebootPending = "RebootPending"
 	reasonRebooted      = "Rebooted"
 	reasonRestarted     = "ServicesRestarted"
-	// reasonInMaintenance covers the other steps of a Maintenance, such as a hold.
-	reasonInMaintenance = "DownForMaintenance"
+	// ReasonInMaintenance covers the other steps of a Maintenance, such as a hold.
+	ReasonInMaintenance = "DownForMaintenance"
 )
 
 // Reasons of a node that is down because of work, and needs a person.
 const (
 	reasonRebootOverdue  = "RebootOverdue"
 	reasonReturnOverdue  = "ReturnOverdue"
-	reasonDownDuringWork = "DownDuringWork"
+	ReasonDownDuringWork = "DownDuringWork"
 )
 
 // Downtime is a time in which work may take a node down.
@@ -50,20 +50,20 @@ func (d *Downtime) String() string {
 	case d.Deadline.IsZero():
 		return d.Work
 	case d.Reason == reasonRebooted, d.Reason == reasonRestarted:
-		return "running, and must pass its checks by " + timestamp(d.Deadline) + "; " + d.Work
+		return "running, and must pass its checks by " + Timestamp(d.Deadline) + "; " + d.Work
 	}
-	return "due back by " + timestamp(d.Deadline) + "; " + d.Work
+	return "due back by " + Timestamp(d.Deadline) + "; " + d.Work
 }
 
-func timestamp(t time.Time) string { return t.UTC().Format(time.RFC3339) }
+func Timestamp(t time.Time) string { return t.UTC().Format(time.RFC3339) }
 
 // lastWork is the work that has a node. Its Reason is empty unless it has planned downtime. The zero value means no work.
 type lastWork struct {
 	Downtime
 	// source is as in Node.
 	source string
-	// started is when the work was admitted.
-	started time.Time
+	// Started is when the work was admitted.
+	Started time.Time
 	// waits is true for a repair that has not acted, and does not expect its node to be down.
 	waits bool
 	// progress is how far the reboot or the restart has come.
@@ -87,9 +87,9 @@ const readyLag = time.Minute
 // downtimeOf returns the planned downtime with a reason that fits the state of the node, or nil if that is over.
 func (w *lastWork) downtimeOf(node *corev1.Node, now time.Time) *Downtime {
 	d := w.Downtime
-	ready := condition(node, string(corev1.NodeReady))
+	ready := Condition(node, string(corev1.NodeReady))
 	switch {
-	case ready == nil, ready.Status != corev1.ConditionTrue, d.Reason == reasonInMaintenance:
+	case ready == nil, ready.Status != corev1.ConditionTrue, d.Reason == ReasonInMaintenance:
 	case w.progress == actionOver:
 		return nil
 	case d.Reason == reasonRestarting:
@@ -118,7 +118,7 @@ func (w *lastWork) blame(f Node) Node {
 	switch {
 	case w.Work == "":
 	case w.waits && f.Verdict == NotReady:
-		f.Reason = reasonDownDuringWork
+		f.Reason = ReasonDownDuringWork
 		f.Source = w.source
 		f.Message = "before " + w.Work + " has run any step"
 	case w.Reason != "" && !wasBack:
@@ -127,23 +127,23 @@ func (w *lastWork) blame(f Node) Node {
 			f.Reason = reasonRebootOverdue
 		}
 		f.Source = w.source
-		f.Message = "after " + w.Work + "; was due back by " + timestamp(w.Deadline)
-	case f.Verdict == NotReady && !f.Since.Before(w.started):
-		f.Reason = reasonDownDuringWork
+		f.Message = "after " + w.Work + "; was due back by " + Timestamp(w.Deadline)
+	case f.Verdict == NotReady && !f.Since.Before(w.Started):
+		f.Reason = ReasonDownDuringWork
 		f.Source = w.source
 		f.Message = "after " + w.Work
 	}
 	return f
 }
 
-// rolloutWork returns the work of the NodeWright that has an open admission on a node. work may be nil.
-func (o *Objects) rolloutWork(node *corev1.Node, work *fettlev1alpha1.HostWork) (found lastWork) {
+// RolloutWork returns the work of the NodeWright that has an open admission on a node. work may be nil.
+func (o *Objects) RolloutWork(node *corev1.Node, work *fettlev1alpha1.HostWork) (found lastWork) {
 	if work == nil || work.Spec.NodeUID != node.UID {
 		return found
 	}
 	for i := range o.NodeWrights {
 		nw := &o.NodeWrights[i]
-		planned, progress := planOf(nw, work)
+		planned, progress := PlanOf(nw, work)
 		if planned == nil || planned.Admission == nil || planned.Admission.Outcome != "" {
 			continue
 		}
@@ -151,7 +151,7 @@ func (o *Objects) rolloutWork(node *corev1.Node, work *fettlev1alpha1.HostWork) 
 			progress = &fettlev1alpha1.WorkProgress{} // about earlier work
 		}
 		w := o.admittedWork(nw.Name, planned, progress)
-		if failed := statusOnNode(nw, node) == nodewrightv1alpha1.StatusErroring; failed && w.excuses(o.Now) {
+		if failed := StatusOnNode(nw, node) == nodewrightv1alpha1.StatusErroring; failed && w.excuses(o.Now) {
 			w.Downtime = Downtime{Work: w.Work}
 		}
 		if found.Reason == "" {
@@ -164,7 +164,7 @@ func (o *Objects) rolloutWork(node *corev1.Node, work *fettlev1alpha1.HostWork) 
 // admittedWork describes a NodeWright's work under an admission. The downtime of an interrupt includes the node's recovery.
 func (o *Objects) admittedWork(nodeWright string, planned *fettlev1alpha1.PlannedWork, progress *fettlev1alpha1.WorkProgress) lastWork {
 	a := planned.Admission
-	w := lastWork{source: "nodewright/" + nodeWright, started: a.Picked.Time}
+	w := lastWork{source: "nodewright/" + nodeWright, Started: a.Picked.Time}
 	w.Work = "NodeWright " + nodeWright
 	interrupted := lastInterrupted(progress, a)
 	if p := cmp.Or(interrupted, currentPackage(progress)); p != nil {
@@ -195,7 +195,7 @@ func (o *Objects) admittedWork(nodeWright string, planned *fettlev1alpha1.Planne
 	if interrupted != nil && interrupted.Since.After(w.Since) {
 		w.Since = interrupted.Since.Time
 	}
-	if w.Since.Before(a.Picked.Time) || w.Since.After(o.Now.Add(leaseSlack)) { // the host's clock is wrong
+	if w.Since.Before(a.Picked.Time) || w.Since.After(o.Now.Add(LeaseSlack)) { // the host's clock is wrong
 		w.Since = a.Picked.Time
 	}
 	w.Deadline = w.Since.Add(planner.RebootTime)
@@ -214,8 +214,8 @@ func lastInterrupted(progress *fettlev1alpha1.WorkProgress, a *fettlev1alpha1.Ad
 	return last
 }
 
-// maintenanceWork returns the work of the Maintenance that has a node. A reboot during a hold comes before the hold.
-func (o *Objects) maintenanceWork(node *corev1.Node, history []*fettlev1alpha1.Maintenance) (found lastWork) {
+// MaintenanceWork returns the work of the Maintenance that has a node. A reboot during a hold comes before the hold.
+func (o *Objects) MaintenanceWork(node *corev1.Node, history []*fettlev1alpha1.Maintenance) (found lastWork) {
 	for _, m := range history {
 		if m.Status.NodeUID != node.UID || !m.Active() && !m.Quarantines() {
 			continue
@@ -229,11 +229,11 @@ func (o *Objects) maintenanceWork(node *corev1.Node, history []*fettlev1alpha1.M
 
 // waitingWork returns the work of a repair that has only closed its node, and expects it to keep running.
 func waitingWork(node *corev1.Node, history []*fettlev1alpha1.Maintenance) lastWork {
-	m := closingRepair(node, history)
+	m := ClosingRepair(node, history)
 	if m == nil || !expectsRunningNode(m) {
 		return lastWork{}
 	}
-	return lastWork{Downtime: Downtime{Work: "repair " + m.Name}, source: maintenanceSource(m), started: m.Status.CloseTime.Time, waits: true}
+	return lastWork{Downtime: Downtime{Work: "repair " + m.Name}, source: maintenanceSource(m), Started: m.Status.CloseTime.Time, waits: true}
 }
 
 var downtimeByAction = map[fettlev1alpha1.StepAction]string{
@@ -242,7 +242,7 @@ var downtimeByAction = map[fettlev1alpha1.StepAction]string{
 }
 
 func (o *Objects) workOf(m *fettlev1alpha1.Maintenance) lastWork {
-	w := lastWork{source: maintenanceSource(m), started: timeOf(m.Status.StartTime)}
+	w := lastWork{source: maintenanceSource(m), Started: TimeOf(m.Status.StartTime)}
 	w.Work = "Maintenance " + m.Name
 	if m.Spec.Repair != nil {
 		w.Work = "repair " + m.Name
@@ -250,11 +250,11 @@ func (o *Objects) workOf(m *fettlev1alpha1.Maintenance) lastWork {
 	a := lastAction(m)
 	switch {
 	case m.Active() && maintenance.Holds(m) && maintenance.IsDrained(m):
-		w.Reason = reasonInMaintenance
+		w.Reason = ReasonInMaintenance
 		w.Work += ", step hold"
-		w.Since = timeOf(m.Status.StartTime)
+		w.Since = TimeOf(m.Status.StartTime)
 	case a != nil:
-		w.Reason = cmp.Or(downtimeByAction[a.Action], reasonInMaintenance)
+		w.Reason = cmp.Or(downtimeByAction[a.Action], ReasonInMaintenance)
 		w.Work += fmt.Sprintf(", step %s", a.Action)
 		w.Since = a.ActionTime.Time
 		w.Deadline = maintenance.Deadline(m, a, o.healthGate())
@@ -266,7 +266,7 @@ func (o *Objects) workOf(m *fettlev1alpha1.Maintenance) lastWork {
 	case w.Reason == "" && expectsRunningNode(m):
 		w.waits = true
 	case awaitsStep: // the node may be down with the fault that the next step treats
-		w.Downtime = Downtime{Reason: reasonInMaintenance, Work: "repair " + m.Name, Since: timeOf(m.Status.StartTime)}
+		w.Downtime = Downtime{Reason: ReasonInMaintenance, Work: "repair " + m.Name, Since: TimeOf(m.Status.StartTime)}
 	}
 	return w
 }

@@ -17,88 +17,78 @@ import (
 // driverOperator upgrades a driver with NVIDIA's k8s-operator-libs. That library does nothing on any node while the number of a
 // DaemonSet's pods differs from its desiredNumberScheduled, which leaves out the nodes with a taint that they do not tolerate.
 type driverOperator struct {
-	name string
+	Name string
 	// group is the API group of the objects that own its DaemonSets.
 	group string
 	// anyLabel has the labels by which its upgrades select the DaemonSets.
 	anyLabel map[string]string
-	// stateLabel has the state of a node's upgrade.
-	stateLabel string
+	// StateLabel has the state of a node's upgrade.
+	StateLabel string
 }
 
-var driverOperators = []*driverOperator{
-	{name: "GPU Operator", group: "nvidia.com", stateLabel: nodemeta.GPUUpgradeStateLabel, anyLabel: map[string]string{
+var DriverOperators = []*driverOperator{
+	{Name: "GPU Operator", group: "nvidia.com", StateLabel: nodemeta.GPUUpgradeStateLabel, anyLabel: map[string]string{
 		"app":                         "nvidia-driver-daemonset", // ClusterPolicy, also with precompiled drivers
 		"openshift.driver-toolkit":    "true",                    // ClusterPolicy on OpenShift
 		"app.kubernetes.io/component": "nvidia-driver",           // NVIDIADriver
 	}},
-	{name: "Network Operator", group: "mellanox.com", stateLabel: nodemeta.NetworkUpgradeStateLabel, anyLabel: map[string]string{"nvidia.com/ofed-driver": ""}},
+	{Name: "Network Operator", group: "mellanox.com", StateLabel: nodemeta.NetworkUpgradeStateLabel, anyLabel: map[string]string{"nvidia.com/ofed-driver": ""}},
 }
 
 // upgrades reports whether a DaemonSet runs a driver of the operator.
 func (op *driverOperator) upgrades(d *appsv1.DaemonSet) bool {
 	for key, want := range op.anyLabel {
 		if value, found := d.Labels[key]; found && value == want {
-			return strings.HasPrefix(controllerOf(d).APIVersion, op.group+"/")
+			return strings.HasPrefix(ControllerOf(d).APIVersion, op.group+"/")
 		}
 	}
 	return false
 }
 
-// isAwaitedBy reports whether the upgrade of a node's driver is pending or unfinished.
-func (op *driverOperator) isAwaitedBy(node *corev1.Node) bool {
-	state := node.Labels[op.stateLabel]
+// IsAwaitedBy reports whether the upgrade of a node's driver is pending or unfinished.
+func (op *driverOperator) IsAwaitedBy(node *corev1.Node) bool {
+	state := node.Labels[op.StateLabel]
 	return state != "" && state != nodemeta.UpgradeDone
 }
 
-func hasContainer(d *appsv1.DaemonSet, names ...string) bool {
+func HasContainer(d *appsv1.DaemonSet, names ...string) bool {
 	return slices.ContainsFunc(d.Spec.Template.Spec.Containers, func(c corev1.Container) bool { return slices.Contains(names, c.Name) })
 }
 
-// isDevicePlugin recognizes NVIDIA's device plugin by its container, because its static manifest has no labels.
-func isDevicePlugin(d *appsv1.DaemonSet) bool {
-	return hasContainer(d, "nvidia-device-plugin", "nvidia-device-plugin-ctr")
+// ComputeDomainContainer runs NVIDIA's DRA driver for ComputeDomains. The agent reports its absence as computeDomainDown.
+const ComputeDomainContainer, ComputeDomainDown = "compute-domains", "ComputeDomainDriverDown"
+
+// IsDRAPlugin recognizes the DaemonSet of NVIDIA's DRA driver. Its chart can change the start of the name, and leave out either container.
+func IsDRAPlugin(d *appsv1.DaemonSet) bool {
+	return strings.Contains(d.Name, "kubelet-plugin") && HasContainer(d, "gpus", ComputeDomainContainer)
 }
 
-// isCSIDriver recognizes the node plugin of a CSI driver by node-driver-registrar, whose container has several names.
-func isCSIDriver(d *appsv1.DaemonSet) bool {
-	return slices.ContainsFunc(d.Spec.Template.Spec.Containers, func(c corev1.Container) bool { return strings.Contains(c.Name+" "+c.Image, "registrar") })
-}
-
-// computeDomainContainer runs NVIDIA's DRA driver for ComputeDomains. The agent reports its absence as computeDomainDown.
-const computeDomainContainer, computeDomainDown = "compute-domains", "ComputeDomainDriverDown"
-
-// isDRAPlugin recognizes the DaemonSet of NVIDIA's DRA driver. Its chart can change the start of the name, and leave out either container.
-func isDRAPlugin(d *appsv1.DaemonSet) bool {
-	return strings.Contains(d.Name, "kubelet-plugin") && hasContainer(d, "gpus", computeDomainContainer)
-}
-
-// controllerOf returns the zero value for an object without a controller.
-func controllerOf(object metav1.Object) metav1.OwnerReference {
+// ControllerOf returns the zero value for an object without a controller.
+func ControllerOf(object metav1.Object) metav1.OwnerReference {
 	if owner := metav1.GetControllerOfNoCopy(object); owner != nil {
 		return *owner
 	}
 	return metav1.OwnerReference{}
 }
 
-// gpuToleration is the default of NVIDIA's charts.
-var gpuToleration = corev1.Toleration{Key: "nvidia.com/gpu", Operator: corev1.TolerationOpExists, Effect: corev1.TaintEffectNoSchedule}
+// GPUToleration is the default of NVIDIA's charts.
+var GPUToleration = corev1.Toleration{Key: "nvidia.com/gpu", Operator: corev1.TolerationOpExists, Effect: corev1.TaintEffectNoSchedule}
 
 // setTolerations returns the action that gives a DaemonSet these tolerations. An operator would undo an edit of the DaemonSet.
 func setTolerations(d *appsv1.DaemonSet, list []corev1.Toleration) Action {
 	const inChart = "Add this to the GPU Operator's Helm values. Without Helm, set the list as "
 	a := Action{Values: "daemonsets:\n  tolerations:\n"}
-	switch owner := controllerOf(d); {
+	switch owner := ControllerOf(d); {
 	case owner.Kind == "ClusterPolicy":
 		a.Purpose = inChart + "spec.daemonsets.tolerations of ClusterPolicy " + owner.Name
 	case owner.Kind == "NVIDIADriver" && owner.Name == "default": // the chart creates it
 		a.Purpose = inChart + "spec.tolerations of NVIDIADriver default"
 	case owner.Kind != "":
 		a = Action{Purpose: "Add this to " + owner.Kind + " " + owner.Name, Values: "spec:\n  tolerations:\n"}
-	case isDRAPlugin(d):
+	case IsDRAPlugin(d):
 		a = Action{Purpose: "Add this to the Helm values of NVIDIA's DRA driver", Values: "kubeletPlugin:\n  tolerations:\n"}
 	default:
-		a = Action{Purpose: "Add this to the Helm values or the pod template of DaemonSet " + qualifiedName(d), Values: "tolerations:\n"}
+		a = Action{Purpose: "Add this to the Helm values or the pod template of DaemonSet " + QualifiedName(d), Values: "tolerations:\n"}
 	}
 	var lines []string
 	for _, t := range list {
@@ -126,6 +116,6 @@ func formatToleration(t corev1.Toleration) string {
 	return "{" + fields + "}"
 }
 
-func qualifiedName(object metav1.Object) string {
+func QualifiedName(object metav1.Object) string {
 	return object.GetNamespace() + "/" + object.GetName()
 }

@@ -30,7 +30,7 @@ func (o *Objects) untoleratedTaints(d *appsv1.DaemonSet) []ownTaint {
 		{corev1.Taint{Key: nodemeta.FailedTaintKey, Effect: corev1.TaintEffectNoSchedule}, func(node *corev1.Node) bool { return nodemeta.NodePool(node) != "" }},
 		{flags.NodeMeta.Runtime, func(node *corev1.Node) bool {
 			return slices.ContainsFunc(o.NodeWrights, func(nw nodewrightv1alpha1.NodeWright) bool {
-				return nw.Spec.RuntimeRequired && nw.Spec.AutoTaintNewNodes && selects(&nw, node)
+				return nw.Spec.RuntimeRequired && nw.Spec.AutoTaintNewNodes && Selects(&nw, node)
 			})
 		}},
 	}
@@ -52,15 +52,15 @@ func (o *Objects) untoleratedTaints(d *appsv1.DaemonSet) []ownTaint {
 // tolerationGap has the taints of Fettle that a DaemonSet does not tolerate on its nodes.
 type tolerationGap struct {
 	daemonSet *appsv1.DaemonSet
-	// possible has the keys of the taints that its nodes have or can get, and present those that they have.
-	possible, present []string
-	// tainted has the names of the nodes with a present taint.
-	tainted []string
-	// fix covers all of Fettle's taints, because each change restarts the pods. Helm replaces lists, so it has the old entries too.
-	fix Action
+	// Possible has the keys of the taints that its nodes have or can get, and present those that they have.
+	Possible, Present []string
+	// Tainted has the names of the nodes with a present taint.
+	Tainted []string
+	// Fix covers all of Fettle's taints, because each change restarts the pods. Helm replaces lists, so it has the old entries too.
+	Fix Action
 }
 
-func (o *Objects) tolerationGapOf(d *appsv1.DaemonSet, nodes []corev1.Node) tolerationGap {
+func (o *Objects) TolerationGapOf(d *appsv1.DaemonSet, nodes []corev1.Node) tolerationGap {
 	gap := tolerationGap{daemonSet: d}
 	affinity := nodeaffinity.GetRequiredNodeAffinity(&corev1.Pod{Spec: d.Spec.Template.Spec})
 	var selected []*corev1.Node
@@ -70,31 +70,31 @@ func (o *Objects) tolerationGapOf(d *appsv1.DaemonSet, nodes []corev1.Node) tole
 		}
 	}
 	wanted := slices.Clone(d.Spec.Template.Spec.Tolerations)
-	if !slices.ContainsFunc(wanted, func(t corev1.Toleration) bool { return t.Key == gpuToleration.Key }) {
-		wanted = append(wanted, gpuToleration)
+	if !slices.ContainsFunc(wanted, func(t corev1.Toleration) bool { return t.Key == GPUToleration.Key }) {
+		wanted = append(wanted, GPUToleration)
 	}
 	for _, t := range o.untoleratedTaints(d) {
 		wanted = append(wanted, corev1.Toleration{Key: t.Key, Operator: corev1.TolerationOpExists})
 		for _, node := range selected {
-			if hasTaint(node, t.Taint) {
-				gap.present = append(gap.present, t.Key)
-				gap.tainted = append(gap.tainted, node.Name)
+			if HasTaint(node, t.Taint) {
+				gap.Present = append(gap.Present, t.Key)
+				gap.Tainted = append(gap.Tainted, node.Name)
 			}
 		}
-		if slices.Contains(gap.present, t.Key) || slices.ContainsFunc(selected, t.reaches) {
-			gap.possible = append(gap.possible, t.Key)
+		if slices.Contains(gap.Present, t.Key) || slices.ContainsFunc(selected, t.reaches) {
+			gap.Possible = append(gap.Possible, t.Key)
 		}
 	}
-	slices.Sort(gap.tainted)
-	gap.tainted = slices.Compact(gap.tainted)
-	gap.possible = slices.Compact(gap.possible)
-	gap.present = slices.Compact(gap.present)
-	gap.fix = setTolerations(d, wanted)
+	slices.Sort(gap.Tainted)
+	gap.Tainted = slices.Compact(gap.Tainted)
+	gap.Possible = slices.Compact(gap.Possible)
+	gap.Present = slices.Compact(gap.Present)
+	gap.Fix = setTolerations(d, wanted)
 	return gap
 }
 
-// stallsUpgrades reports whether a pod runs on a tainted node. A node that has joined with the taint has none, and stops no upgrade.
+// StallsUpgrades reports whether a pod runs on a tainted node. A node that has joined with the taint has none, and stops no upgrade.
 // The count can lag behind the taint, but so does the one that the operator reads.
-func (g *tolerationGap) stallsUpgrades() bool {
-	return len(g.tainted) > 0 && g.daemonSet.Status.NumberMisscheduled > 0
+func (g *tolerationGap) StallsUpgrades() bool {
+	return len(g.Tainted) > 0 && g.daemonSet.Status.NumberMisscheduled > 0
 }

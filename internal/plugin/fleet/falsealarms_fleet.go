@@ -52,7 +52,7 @@ type fleetKinds struct {
 
 func (o *Objects) hostKinds() fleetKinds {
 	kinds := fleetKinds{of: map[string]hostKind{}, labelsOf: map[string][]string{}, selected: map[string][]string{}}
-	for model, names := range o.nodesByModel(index(o.Hosts)) {
+	for model, names := range o.nodesByModel(Index(o.Hosts)) {
 		for _, name := range names {
 			kinds.of[name] = hostKind{model: model}
 		}
@@ -70,9 +70,9 @@ func (o *Objects) hostKinds() fleetKinds {
 	return kinds
 }
 
-// fleetSilences returns the commands that silence a reason where it may be a false alarm, one for each kind of host and code. If
+// FleetSilences returns the commands that silence a reason where it may be a false alarm, one for each kind of host and code. If
 // it is on many hosts of one kind, those of a kind that has it on few are left out, because theirs may be real.
-func (o *Objects) fleetSilences(reason string, isInStorm func(*corev1.Node) bool, hints Hints) (commands []string) {
+func (o *Objects) FleetSilences(reason string, isInStorm func(*corev1.Node) bool, hints Hints) (commands []string) {
 	kinds := o.hostKinds()
 	alarms := o.alarmsOf(reason, isInStorm, kinds)
 	for _, a := range alarms {
@@ -96,7 +96,7 @@ func (o *Objects) quarantinedBefore(a *alarm, among sets.Set[string]) (nodes []*
 	median := slices.SortedFunc(slices.Values(a.starts), time.Time.Compare)[len(a.starts)/2]
 	for i := range o.Nodes {
 		node := &o.Nodes[i]
-		c := condition(node, fettlev1alpha1.ConditionQuarantined)
+		c := Condition(node, fettlev1alpha1.ConditionQuarantined)
 		if among.Has(node.Name) && c != nil && c.Status == corev1.ConditionTrue && median.Sub(c.LastTransitionTime.Time) > spread.SameTime {
 			nodes = append(nodes, node)
 		}
@@ -106,10 +106,10 @@ func (o *Objects) quarantinedBefore(a *alarm, among sets.Set[string]) (nodes []*
 
 // alarmsOf returns the alarms for a reason on the selected nodes. The one on most nodes comes first.
 func (o *Objects) alarmsOf(reason string, selects func(*corev1.Node) bool, kinds fleetKinds) (alarms []*alarm) {
-	hosts := index(o.Hosts)
+	hosts := Index(o.Hosts)
 	for i := range o.Nodes {
 		node := &o.Nodes[i]
-		for _, f := range unsilencedFaults(hostOf(node, hosts[node.Name])) {
+		for _, f := range unsilencedFaults(HostOf(node, hosts[node.Name])) {
 			if f.Reason != reason || !selects(node) {
 				continue
 			}

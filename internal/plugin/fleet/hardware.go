@@ -67,7 +67,7 @@ func (g groupings) add(key, value, node string) {
 // CompareHardware compares the drivers, the firmware and the device counts of each model. It uses Nodes and Hosts.
 func (o *Objects) CompareHardware() HardwareComparison {
 	c := HardwareComparison{Differences: []HardwareDifference{}, NotCompared: []string{}}
-	hosts := index(o.Hosts)
+	hosts := Index(o.Hosts)
 	for model, nodes := range o.nodesByModel(hosts) {
 		if model == "" || len(nodes) == 1 {
 			c.NotCompared = append(c.NotCompared, nodes...)
@@ -110,7 +110,7 @@ func (o *Objects) nodesByModel(hosts map[string]*fettlev1alpha1.Host) nodesByVal
 	systems := groupings{}
 	for i := range o.Nodes {
 		node := &o.Nodes[i]
-		h := hostOf(node, hosts[node.Name]).Status.Hardware
+		h := HostOf(node, hosts[node.Name]).Status.Hardware
 		switch {
 		case h == nil:
 			systems.add("", "", node.Name)

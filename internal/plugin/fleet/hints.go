@@ -24,7 +24,7 @@ type Hints struct {
 // Plugin returns a command of the plugin.
 func (h Hints) Plugin(args ...string) string {
 	need, _ := roles.OfPlugin(args...)
-	return h.withRole(need.In(h.Namespace), h.pluginLine(args...))
+	return h.WithRole(need.In(h.Namespace), h.pluginLine(args...))
 }
 
 func (h Hints) pluginLine(args ...string) string {
@@ -32,25 +32,25 @@ func (h Hints) pluginLine(args ...string) string {
 	if h.Namespace != "" {
 		args = append(args, "--namespace="+h.Namespace)
 	}
-	return shellLine(h.Program, args)
+	return ShellLine(h.Program, args)
 }
 
 // Kubectl returns a command of kubectl.
 func (h Hints) Kubectl(args ...string) string {
 	need, _ := roles.OfKubectl(args...)
-	return h.withRole(need, shellLine("kubectl", slices.Concat(h.Flags, args)))
+	return h.WithRole(need, ShellLine("kubectl", slices.Concat(h.Flags, args)))
 }
 
-// withRole adds the role to a command line, unless the reader may run it.
-func (h Hints) withRole(need roles.Need, line string) string {
+// WithRole adds the role to a command line, unless the reader may run it.
+func (h Hints) WithRole(need roles.Need, line string) string {
 	if need.Role == "" || h.Lacks == nil || !h.Lacks(need) {
 		return line
 	}
 	return need.Note(line)
 }
 
-// forTechnician returns the hints for a ticket. A technician reads it, even if another user prints it.
-func (h Hints) forTechnician() Hints {
+// ForTechnician returns the hints for a ticket. A technician reads it, even if another user prints it.
+func (h Hints) ForTechnician() Hints {
 	if lacks := h.Lacks; lacks != nil {
 		h.Lacks = func(need roles.Need) bool { return need.Role != roles.Technician || lacks(need) }
 	}
@@ -59,11 +59,11 @@ func (h Hints) forTechnician() Hints {
 
 // ReleaseFaults returns the command that ends the remembered faults of a node without a quarantine.
 func (h Hints) ReleaseFaults(args ...string) string {
-	return h.withRole(roles.ReleaseFaults, h.pluginLine(append([]string{"release"}, args...)...))
+	return h.WithRole(roles.ReleaseFaults, h.pluginLine(append([]string{"release"}, args...)...))
 }
 
-// shellLine quotes the arguments, because agents supply some of them.
-func shellLine(program string, args []string) string {
+// ShellLine quotes the arguments, because agents supply some of them.
+func ShellLine(program string, args []string) string {
 	words := []string{program}
 	for _, arg := range args {
 		words = append(words, text.ShellWord(arg))

@@ -47,7 +47,7 @@ func ListJobs(ctx context.Context, c client.Reader, selector labels.Selector, no
 	jobs := view.Jobs{ByNode: map[string][]string{}}
 	if err := pods.EachListItem(ctx, metav1.ListOptions{FieldSelector: active}, func(item runtime.Object) error {
 		if pod := item.(*corev1.Pod); eviction.IsJob(pod, selector, budgets) {
-			jobs.ByNode[pod.Spec.NodeName] = append(jobs.ByNode[pod.Spec.NodeName], qualifiedName(pod))
+			jobs.ByNode[pod.Spec.NodeName] = append(jobs.ByNode[pod.Spec.NodeName], QualifiedName(pod))
 		}
 		return nil
 	}); err != nil {

@@ -9,8 +9,8 @@ import (
 	"github.com/fettle-dev/fettle/internal/plugin/roles"
 )
 
-// reasonAccountRecreated means that an agent that runs as a unit has a token of an earlier ServiceAccount.
-const reasonAccountRecreated = "ServiceAccountRecreated"
+// ReasonAccountRecreated means that an agent that runs as a unit has a token of an earlier ServiceAccount.
+const ReasonAccountRecreated = "ServiceAccountRecreated"
 
 // tokenSlack covers the ten seconds for which the API server caches a valid token, and a small error of the host's clock.
 const tokenSlack = 20 * time.Second
@@ -18,23 +18,23 @@ const tokenSlack = 20 * time.Second
 // mayBeLockedOut is true for a silent unit, and for a Host without a report: the cleanup of an uninstall deletes the Hosts, and
 // with them the record of how each agent runs.
 func mayBeLockedOut(host *fettlev1alpha1.Host) bool {
-	verdict := agentFinding(host).Verdict
-	return verdict == Unknown || verdict == Silent && runsAsUnit(host)
+	verdict := AgentFinding(host).Verdict
+	return verdict == Unknown || verdict == Silent && RunsAsUnit(host)
 }
 
 func (o *Objects) anyMayBeLockedOut() bool {
-	hosts := index(o.Hosts)
+	hosts := Index(o.Hosts)
 	for i := range o.Nodes {
-		if mayBeLockedOut(hostOf(&o.Nodes[i], hosts[o.Nodes[i].Name])) {
+		if mayBeLockedOut(HostOf(&o.Nodes[i], hosts[o.Nodes[i].Name])) {
 			return true
 		}
 	}
 	return false
 }
 
-// agentFindingWithCause is agentFinding, but names a new ServiceAccount as the cause if the agent has never used it.
-func (o *Objects) agentFindingWithCause(node *corev1.Node, host *fettlev1alpha1.Host) Node {
-	f := agentFinding(host)
+// AgentFindingWithCause is agentFinding, but names a new ServiceAccount as the cause if the agent has never used it.
+func (o *Objects) AgentFindingWithCause(node *corev1.Node, host *fettlev1alpha1.Host) Node {
+	f := AgentFinding(host)
 	if o.AgentAccount == nil || !mayBeLockedOut(host) {
 		return f
 	}
@@ -43,8 +43,8 @@ func (o *Objects) agentFindingWithCause(node *corev1.Node, host *fettlev1alpha1.
 		return f
 	}
 	account := "the ServiceAccount " + o.AgentAccount.Namespace + "/" + o.AgentAccount.Name
-	if runsAsUnit(host) {
-		f.Reason = reasonAccountRecreated
+	if RunsAsUnit(host) {
+		f.Reason = ReasonAccountRecreated
 		f.Message = account + " was recreated, so each agent that runs as a systemd unit needs a new token"
 		return f
 	}
@@ -61,9 +61,9 @@ func (o *Objects) reportedSince(node string, host *fettlev1alpha1.Host, since ti
 	return lease != nil && lease.Spec.RenewTime != nil && lease.Spec.RenewTime.After(since.Add(tokenSlack))
 }
 
-// rejoin returns the command that replaces the kubeconfig of an agent that runs as a unit.
-func (h Hints) rejoin(node string) string {
+// Rejoin returns the command that replaces the kubeconfig of an agent that runs as a unit.
+func (h Hints) Rejoin(node string) string {
 	need, _ := roles.OfPlugin("join")
-	install := shellLine("ssh", []string{node, "sudo", "install", "-m", "0600", "/dev/stdin", "/etc/fettle/kubeconfig"})
-	return h.withRole(need.In(h.Namespace), h.pluginLine("join", node)+" | "+install)
+	install := ShellLine("ssh", []string{node, "sudo", "install", "-m", "0600", "/dev/stdin", "/etc/fettle/kubeconfig"})
+	return h.WithRole(need.In(h.Namespace), h.pluginLine("join", node)+" | "+install)
 }

@@ -19,8 +19,8 @@ func TestSilenceIsBlamedOnlyOnAnUnusedServiceAccount(t *testing.T) {
 		started, renewed time.Duration
 		want             string
 	}{
-		{"the Lease was deleted too", "Service", -time.Hour, 0, reasonAccountRecreated},
-		{"the old token was cached for a moment", "Service", -time.Hour, 9 * time.Second, reasonAccountRecreated},
+		{"the Lease was deleted too", "Service", -time.Hour, 0, ReasonAccountRecreated},
+		{"the old token was cached for a moment", "Service", -time.Hour, 9 * time.Second, ReasonAccountRecreated},
 		{"the agent got a new token and failed later", "Service", -time.Hour, time.Hour, fettlev1alpha1.ReasonAgentSilent},
 		{"the agent started after the install", "Service", time.Second, 0, fettlev1alpha1.ReasonAgentSilent},
 		{"a pod gets its token from the kubelet", "DaemonSet", -time.Hour, 0, fettlev1alpha1.ReasonAgentSilent},

@@ -10,6 +10,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	apimeta "k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/labels"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
@@ -20,46 +21,47 @@ import (
 	"github.com/fettle-dev/fettle/internal/decide/planner"
 	"github.com/fettle-dev/fettle/internal/decide/racks"
 	"github.com/fettle-dev/fettle/internal/decide/taints"
+	"github.com/fettle-dev/fettle/internal/decide/ticket"
 	"github.com/fettle-dev/fettle/internal/reasons"
 )
 
 // Summarize returns a summary of each Node, worst first and then by name. It uses Nodes, Hosts, HostWorks, Rules,
 // NodeWrights and Maintenances.
 func (o *Objects) Summarize() []Node {
-	hosts := index(o.Hosts)
-	works := index(o.HostWorks)
+	hosts := Index(o.Hosts)
+	works := Index(o.HostWorks)
 	history := History(o.Maintenances)
 	nodes := make([]Node, len(o.Nodes))
 	for i := range o.Nodes {
 		name := o.Nodes[i].Name
-		nodes[i] = o.summarizeNode(&o.Nodes[i], hosts[name], works[name], history[name])
+		nodes[i] = o.SummarizeWithWork(&o.Nodes[i], hosts[name], works[name], history[name])
 	}
-	slices.SortFunc(nodes, func(a, b Node) int { return cmp.Or(a.Verdict.compare(b.Verdict), cmp.Compare(a.Name, b.Name)) })
+	slices.SortFunc(nodes, func(a, b Node) int { return cmp.Or(a.Verdict.Compare(b.Verdict), cmp.Compare(a.Name, b.Name)) })
 	return nodes
 }
 
-func (v Verdict) compare(other Verdict) int {
+func (v Verdict) Compare(other Verdict) int {
 	return cmp.Compare(slices.Index(Verdicts, v), slices.Index(Verdicts, other))
 }
 
 // SummarizeNode returns the summary of one Node. host may be nil.
 func (o *Objects) SummarizeNode(node *corev1.Node, host *fettlev1alpha1.Host) Node {
-	return o.summarizeNode(node, host, find(o.HostWorks, node.Name), o.HistoryOf(node.Name))
+	return o.SummarizeWithWork(node, host, Find(o.HostWorks, node.Name), o.HistoryOf(node.Name))
 }
 
-// summarizeNode returns the summary of a Node. host and hostWork may be nil.
-func (o *Objects) summarizeNode(node *corev1.Node, host *fettlev1alpha1.Host, hostWork *fettlev1alpha1.HostWork, history []*fettlev1alpha1.Maintenance) Node {
-	host = hostOf(node, host)
-	problems := o.problemTaints(node)
-	work := o.workFinding(node)
-	last := cmp.Or(o.maintenanceWork(node, history), o.rolloutWork(node, hostWork), waitingWork(node, history))
+// SummarizeWithWork returns the summary of a Node. host and hostWork may be nil.
+func (o *Objects) SummarizeWithWork(node *corev1.Node, host *fettlev1alpha1.Host, hostWork *fettlev1alpha1.HostWork, history []*fettlev1alpha1.Maintenance) Node {
+	host = HostOf(node, host)
+	problems := o.ProblemTaints(node)
+	work := o.WorkFinding(node)
+	last := cmp.Or(o.MaintenanceWork(node, history), o.RolloutWork(node, hostWork), waitingWork(node, history))
 	excused := last.excuses(o.Now)
 	reach := o.reachFinding(node, host)
 	isDown := reach.Verdict == NotReady || reach.Verdict == Silent
 	if isDown && !excused {
 		reach = last.blame(reach)
 	}
-	findings := []Node{healthFinding(host), reach, work}
+	findings := []Node{HealthFinding(host), reach, work}
 	if work.Verdict != Updating || !nodemeta.IsClosed(node) { // packages are expected to cause taints
 		findings = append(findings, o.taintFinding(node, host, problems))
 	}
@@ -70,26 +72,26 @@ func (o *Objects) summarizeNode(node *corev1.Node, host *fettlev1alpha1.Host, ho
 	}
 	n := worstOf(findings)
 	interrupted := excused && work.Verdict == Updating
-	unplanned := reach.isOverdue() || reach.Reason == reasonDownDuringWork || isDown && last.waits
+	unplanned := reach.IsOverdue() || reach.Reason == ReasonDownDuringWork || isDown && last.waits
 	switch m := maintenanceFinding(node, host, history); {
 	case m.Verdict == Quarantined && reach.Verdict == NotReady:
 		n = m
-		n.Message = strings.TrimSuffix(reach.describe()+"; "+m.Message, "; ")
+		n.Message = strings.TrimSuffix(reach.Describe()+"; "+m.Message, "; ")
 	case m.Verdict == InMaintenance && last.Work != "" && unplanned:
 		n = reach
 		n.Maintenance = m.Maintenance
-	case m.queued && !interrupted && n.Verdict.compare(Unknown) <= 0: // nothing treats the finding yet
+	case m.queued && !interrupted && n.Verdict.Compare(Unknown) <= 0: // nothing treats the finding yet
 		n.Maintenance = m.Maintenance
 	case m.Verdict != "": // it treats the other findings, or causes them
 		n = m
 	case interrupted && (isDown || n.Verdict != Unhealthy): // a fatal check of a node that reports stays visible
 		n = work
 	}
-	n.notReady = kubeletFinding(node).Verdict != ""
-	n.silent = agentFinding(host).Verdict == Silent
-	n.dead = n.notReady && !o.deadSince(faults.Of(node, host), history).IsZero()
+	n.KubeletDown = KubeletFinding(node).Verdict != ""
+	n.AgentSilent = AgentFinding(host).Verdict == Silent
+	n.Dead = n.KubeletDown && !o.DeadSince(faults.Of(node, host), history).IsZero()
 	atWork := n.Verdict == InMaintenance || interrupted && n.Verdict != Quarantined
-	if excused && atWork && (isDown || last.Reason != reasonInMaintenance) {
+	if excused && atWork && (isDown || last.Reason != ReasonInMaintenance) {
 		n.Downtime = last.downtimeOf(node, o.Now)
 	}
 	n.Name, n.Labels, n.Cordoned = node.Name, node.Labels, node.Spec.Unschedulable
@@ -102,7 +104,7 @@ func (o *Objects) summarizeNode(node *corev1.Node, host *fettlev1alpha1.Host, ho
 	n.Silenced = describeSilenced(host)
 	if host.Status.Agent != nil {
 		n.AgentVersion = host.Status.Agent.Version
-		n.agentStarted = host.Status.Agent.StartedAt.Time
+		n.AgentStarted = host.Status.Agent.StartedAt.Time
 	}
 	return n
 }
@@ -110,30 +112,30 @@ func (o *Objects) summarizeNode(node *corev1.Node, host *fettlev1alpha1.Host, ho
 func worstOf(findings []Node) Node {
 	worst := Node{Verdict: Healthy}
 	for i := range findings {
-		if f := &findings[i]; f.Verdict != "" && f.Verdict.compare(worst.Verdict) < 0 {
+		if f := &findings[i]; f.Verdict != "" && f.Verdict.Compare(worst.Verdict) < 0 {
 			worst = *f
 		}
 	}
 	return worst
 }
 
-// describe returns the verdict and its cause.
-func (n *Node) describe() string {
+// Describe returns the verdict and its cause.
+func (n *Node) Describe() string {
 	text := n.Verdict.Label()
-	if (n.Verdict == NotReady || n.isOverdue()) && !n.Since.IsZero() {
-		text += " since " + timestamp(n.Since)
+	if (n.Verdict == NotReady || n.IsOverdue()) && !n.Since.IsZero() {
+		text += " since " + Timestamp(n.Since)
 	}
-	if n.isOverdue() || n.Reason == reasonDownDuringWork { // the message names the source
+	if n.IsOverdue() || n.Reason == ReasonDownDuringWork { // the message names the source
 		return text + ", " + n.Message
 	}
 	if n.Source != "" {
 		text += ", from " + n.Source
 	}
-	return text + detail(n.Message)
+	return text + Detail(n.Message)
 }
 
-// hostOf returns host, or an empty Host if it is nil or belongs to an earlier Node of the same name.
-func hostOf(node *corev1.Node, host *fettlev1alpha1.Host) *fettlev1alpha1.Host {
+// HostOf returns host, or an empty Host if it is nil or belongs to an earlier Node of the same name.
+func HostOf(node *corev1.Node, host *fettlev1alpha1.Host) *fettlev1alpha1.Host {
 	if host == nil || host.Spec.NodeUID != node.UID {
 		return &fettlev1alpha1.Host{}
 	}
@@ -144,18 +146,16 @@ func hostOf(node *corev1.Node, host *fettlev1alpha1.Host) *fettlev1alpha1.Host {
 
 // reachFinding returns the finding of the kubelet, or else that of the agent. The agent of a node that is down is silent too.
 func (o *Objects) reachFinding(node *corev1.Node, host *fettlev1alpha1.Host) Node {
-	kubelet := kubeletFinding(node)
-	agent := o.agentFindingWithCause(node, host)
-	neverUp := condition(node, string(corev1.NodeReady)) == nil
+	kubelet := KubeletFinding(node)
+	agent := o.AgentFindingWithCause(node, host)
+	neverUp := Condition(node, string(corev1.NodeReady)) == nil
 	if kubelet.Verdict == "" || neverUp && agent.Verdict == Silent {
 		return agent
 	}
 	return kubelet
 }
 
-const reasonNeverReported = fettlev1alpha1.ReasonHostNeverReported
-
-func agentFinding(host *fettlev1alpha1.Host) Node {
+func AgentFinding(host *fettlev1alpha1.Host) Node {
 	ready := apimeta.FindStatusCondition(host.Status.Conditions, fettlev1alpha1.HostReady)
 	if ready == nil || ready.Status == metav1.ConditionFalse && ready.Reason == fettlev1alpha1.ReasonHostNeverReported {
 		return Node{Verdict: Unknown, Source: "agent", Reason: fettlev1alpha1.ReasonHostNeverReported, Message: "no agent has reported from this node"}
@@ -177,7 +177,7 @@ func agentFinding(host *fettlev1alpha1.Host) Node {
 	return n
 }
 
-func healthFinding(host *fettlev1alpha1.Host) Node {
+func HealthFinding(host *fettlev1alpha1.Host) Node {
 	health := host.Status.Health
 	if health == nil || Verdict(health.Status) == Healthy || apimeta.IsStatusConditionPresentAndEqual(host.Status.Conditions, fettlev1alpha1.HostReady, metav1.ConditionUnknown) {
 		return Node{}
@@ -204,8 +204,8 @@ func checkWith(host *fettlev1alpha1.Host, reason string) fettlev1alpha1.HostChec
 	return fettlev1alpha1.HostCheck{}
 }
 
-func kubeletFinding(node *corev1.Node) Node {
-	switch ready := condition(node, string(corev1.NodeReady)); {
+func KubeletFinding(node *corev1.Node) Node {
+	switch ready := Condition(node, string(corev1.NodeReady)); {
 	case ready == nil:
 		return Node{Verdict: NotReady, Source: "kubelet", Reason: "NodeStatusNeverUpdated", Message: "the kubelet has not reported yet"}
 	case ready.Status != corev1.ConditionTrue:
@@ -214,7 +214,7 @@ func kubeletFinding(node *corev1.Node) Node {
 	return Node{}
 }
 
-func condition(node *corev1.Node, conditionType string) *corev1.NodeCondition {
+func Condition(node *corev1.Node, conditionType string) *corev1.NodeCondition {
 	for i := range node.Status.Conditions {
 		if string(node.Status.Conditions[i].Type) == conditionType {
 			return &node.Status.Conditions[i]
@@ -223,15 +223,15 @@ func condition(node *corev1.Node, conditionType string) *corev1.NodeCondition {
 	return nil
 }
 
-// reasonIgnoredCordoned marks a node that stays out of service until a person acts.
-const reasonIgnoredCordoned = "IgnoredWhileCordoned"
+// ReasonIgnoredCordoned marks a node that stays out of service until a person acts.
+const ReasonIgnoredCordoned = "IgnoredWhileCordoned"
 
-func (o *Objects) workFinding(node *corev1.Node) (n Node) {
+func (o *Objects) WorkFinding(node *corev1.Node) (n Node) {
 	for i := range o.NodeWrights {
 		nw := &o.NodeWrights[i]
-		switch status := statusOnNode(nw, node); {
+		switch status := StatusOnNode(nw, node); {
 		case status == nodewrightv1alpha1.StatusErroring:
-			n = Node{Verdict: Failed, Source: "nodewright/" + nw.Name, Reason: reasonWorkFailed, Message: "its drain, a package or the health gate failed", Work: status}
+			n = Node{Verdict: Failed, Source: "nodewright/" + nw.Name, Reason: ReasonWorkFailed, Message: "its drain, a package or the health gate failed", Work: status}
 			if c := erroringCondition(nw, node); c != nil {
 				n.Since = c.LastTransitionTime.Time
 			}
@@ -240,7 +240,7 @@ func (o *Objects) workFinding(node *corev1.Node) (n Node) {
 			n = Node{Verdict: Updating, Source: "nodewright/" + nw.Name, Reason: "WorkInProgress", Message: "NodeWright " + nw.Name + " is at work", Work: status}
 			switch ignored := nodewrightv1alpha1.IsIgnored(node.Labels); {
 			case ignored && node.Spec.Unschedulable:
-				n.Reason, n.Message = reasonIgnoredCordoned, "the node is ignored, so NodeWright "+nw.Name+" does not remove its cordon"
+				n.Reason, n.Message = ReasonIgnoredCordoned, "the node is ignored, so NodeWright "+nw.Name+" does not remove its cordon"
 			case ignored, nodewrightv1alpha1.IsPaused(nw.Annotations), nodewrightv1alpha1.IsDisabled(nw.Annotations):
 				n.Reason, n.Message = "WorkOnHold", "NodeWright "+nw.Name+" is paused or disabled, or the node is ignored"
 			}
@@ -249,9 +249,9 @@ func (o *Objects) workFinding(node *corev1.Node) (n Node) {
 	return n
 }
 
-// statusOnNode returns the status of a NodeWright on a node, or "". The NodeWright lists at most 100 nodes, and the Node has a
+// StatusOnNode returns the status of a NodeWright on a node, or "". The NodeWright lists at most 100 nodes, and the Node has a
 // copy only of some statuses.
-func statusOnNode(nw *nodewrightv1alpha1.NodeWright, node *corev1.Node) nodewrightv1alpha1.Status {
+func StatusOnNode(nw *nodewrightv1alpha1.NodeWright, node *corev1.Node) nodewrightv1alpha1.Status {
 	if status := nw.Status.NodeStatus[node.Name]; status != "" {
 		return status
 	}
@@ -261,11 +261,11 @@ func statusOnNode(nw *nodewrightv1alpha1.NodeWright, node *corev1.Node) nodewrig
 	return nodewrightv1alpha1.Status(node.Annotations[nodewrightv1alpha1.StatusKey(nw.Name)])
 }
 
-const erroringSuffix = "/Erroring"
+const ErroringSuffix = "/Erroring"
 
 // erroringCondition returns the node's condition that shows the failure of a NodeWright, if it is True.
 func erroringCondition(nw *nodewrightv1alpha1.NodeWright, node *corev1.Node) *corev1.NodeCondition {
-	if c := condition(node, nodewrightv1alpha1.Prefix+nw.Name+erroringSuffix); c != nil && c.Status == corev1.ConditionTrue {
+	if c := Condition(node, nodewrightv1alpha1.Prefix+nw.Name+ErroringSuffix); c != nil && c.Status == corev1.ConditionTrue {
 		return c
 	}
 	return nil
@@ -279,26 +279,26 @@ func (o *Objects) taintFinding(node *corev1.Node, host *fettlev1alpha1.Host, pro
 		return n
 	}
 	for _, t := range problems {
-		if rule := o.leftoverOf(node, t); rule != "" {
-			return Node{Verdict: Held, Source: "rule/" + rule, Reason: reasonLeftoverTaint, Message: "tainted with " + t.ToString(), Since: timeOf(t.TimeAdded)}
+		if rule := o.LeftoverOf(node, t); rule != "" {
+			return Node{Verdict: Held, Source: "rule/" + rule, Reason: ReasonLeftoverTaint, Message: "tainted with " + t.ToString(), Since: TimeOf(t.TimeAdded)}
 		}
 	}
 	t := problems[0]
-	n := Node{Verdict: Held, Source: "taint/" + t.Key, Reason: "Tainted", Message: "tainted with " + t.ToString(), Since: timeOf(t.TimeAdded)}
+	n := Node{Verdict: Held, Source: "taint/" + t.Key, Reason: "Tainted", Message: "tainted with " + t.ToString(), Since: TimeOf(t.TimeAdded)}
 	if capacity.IsRuntimeRequired(t) {
 		n.Reason = "RuntimeRequired"
 	}
 	return n
 }
 
-const reasonRuleNotMet = "RuleNotMet"
+const ReasonRuleNotMet = "RuleNotMet"
 
 // ruleFinding returns the finding of a rule that taints the node. One for which the agent names a fault comes first.
 func (o *Objects) ruleFinding(node *corev1.Node, host *fettlev1alpha1.Host, problems []corev1.Taint) (first Node) {
 	for _, t := range problems {
-		for _, rule := range o.owners(node, t) {
-			n := Node{Verdict: Held, Source: "rule/" + rule, Reason: reasonRuleNotMet, Message: "tainted with " + t.ToString(), Since: timeOf(t.TimeAdded)}
-			if c := faultyCondition(find(o.Rules, rule), node, host); c != nil {
+		for _, rule := range o.Owners(node, t) {
+			n := Node{Verdict: Held, Source: "rule/" + rule, Reason: ReasonRuleNotMet, Message: "tainted with " + t.ToString(), Since: TimeOf(t.TimeAdded)}
+			if c := FaultyCondition(Find(o.Rules, rule), node, host); c != nil {
 				n.Reason = c.Reason
 				n.Check = checkWith(host, c.Reason).Check
 				n.Message = cmp.Or(reasons.WithoutCommands(c.Message), n.Message)
@@ -312,10 +312,10 @@ func (o *Objects) ruleFinding(node *corev1.Node, host *fettlev1alpha1.Host, prob
 	return first
 }
 
-// faultyCondition returns the first condition of the agent that fails a rule with a fault, or nil.
-func faultyCondition(rule *readinessv1alpha1.NodeReadinessRule, node *corev1.Node, host *fettlev1alpha1.Host) *corev1.NodeCondition {
+// FaultyCondition returns the first condition of the agent that fails a rule with a fault, or nil.
+func FaultyCondition(rule *readinessv1alpha1.NodeReadinessRule, node *corev1.Node, host *fettlev1alpha1.Host) *corev1.NodeCondition {
 	for _, required := range rule.Spec.Conditions {
-		c := condition(node, required.Type)
+		c := Condition(node, required.Type)
 		if c == nil || c.Status == corev1.ConditionUnknown || c.Status == required.RequiredStatus {
 			continue
 		}
@@ -326,16 +326,16 @@ func faultyCondition(rule *readinessv1alpha1.NodeReadinessRule, node *corev1.Nod
 	return nil
 }
 
-// timeOf returns the zero time for nil.
-func timeOf(t *metav1.Time) time.Time {
+// TimeOf returns the zero time for nil.
+func TimeOf(t *metav1.Time) time.Time {
 	if t == nil {
 		return time.Time{}
 	}
 	return t.Time
 }
 
-// owners returns the sorted names of the rules that have set a taint.
-func (o *Objects) owners(node *corev1.Node, t corev1.Taint) (names []string) {
+// Owners returns the sorted names of the rules that have set a taint.
+func (o *Objects) Owners(node *corev1.Node, t corev1.Taint) (names []string) {
 	uids := taints.ReadRecord(node)[taints.ID{Key: t.Key, Effect: t.Effect}]
 	for i := range o.Rules {
 		if slices.Contains(uids, o.Rules[i].UID) {
@@ -346,11 +346,11 @@ func (o *Objects) owners(node *corev1.Node, t corev1.Taint) (names []string) {
 	return names
 }
 
-const reasonLeftoverTaint = "LeftoverTaint"
+const ReasonLeftoverTaint = "LeftoverTaint"
 
-// leftoverOf returns the name of a bootstrap-only rule that lists a taint but does not remove it, because the node has already
+// LeftoverOf returns the name of a bootstrap-only rule that lists a taint but does not remove it, because the node has already
 // passed the rule. It returns "" if there is none.
-func (o *Objects) leftoverOf(node *corev1.Node, t corev1.Taint) string {
+func (o *Objects) LeftoverOf(node *corev1.Node, t corev1.Taint) string {
 	hasKey := func(listed readinessv1alpha1.TaintSpec) bool { return listed.Key == t.Key }
 	for i := range o.Rules {
 		rule := &o.Rules[i]
@@ -365,8 +365,8 @@ func (o *Objects) leftoverOf(node *corev1.Node, t corev1.Taint) string {
 	return ""
 }
 
-func (o *Objects) problemTaints(node *corev1.Node) []corev1.Taint {
-	return capacity.ProblemTaints(node, func(t corev1.Taint) bool { return o.leftoverOf(node, t) != "" })
+func (o *Objects) ProblemTaints(node *corev1.Node) []corev1.Taint {
+	return capacity.ProblemTaints(node, func(t corev1.Taint) bool { return o.LeftoverOf(node, t) != "" })
 }
 
 // GroupByReason returns the causes of all nodes that are not Healthy: the worst verdict first, and then the most nodes.
@@ -393,7 +393,7 @@ func GroupByReason(nodes []Node) []Cause {
 		}
 	}
 	slices.SortStableFunc(causes, func(a, b Cause) int {
-		return cmp.Or(a.Verdict.compare(b.Verdict), len(b.Nodes)-len(a.Nodes), cmp.Compare(a.Reason, b.Reason), cmp.Compare(a.Source, b.Source), cmp.Compare(a.Repairing, b.Repairing))
+		return cmp.Or(a.Verdict.Compare(b.Verdict), len(b.Nodes)-len(a.Nodes), cmp.Compare(a.Reason, b.Reason), cmp.Compare(a.Source, b.Source), cmp.Compare(a.Repairing, b.Repairing))
 	})
 	return causes
 }
@@ -404,4 +404,56 @@ func Count(n int, noun string) string {
 		return "1 " + noun
 	}
 	return fmt.Sprintf("%d %ss", n, noun)
+}
+
+func (n *Node) IsOverdue() bool {
+	return n.Reason == reasonRebootOverdue || n.Reason == reasonReturnOverdue
+}
+
+func (o *Objects) AnyNode(matches func(*corev1.Node) bool) bool {
+	for i := range o.Nodes {
+		if matches(&o.Nodes[i]) {
+			return true
+		}
+	}
+	return false
+}
+
+func HasTaint(node *corev1.Node, taint corev1.Taint) bool {
+	return slices.ContainsFunc(node.Spec.Taints, func(t corev1.Taint) bool { return t.MatchTaint(&taint) })
+}
+
+// HealthOf returns the zero value if the Node does not exist.
+func (o *Objects) HealthOf(name string) faults.Health {
+	node := Find(o.Nodes, name)
+	if node == nil {
+		return faults.Health{}
+	}
+	return faults.Of(node, Find(o.Hosts, name))
+}
+
+// DeadSince is ticket.DeadSince. It is zero without the Maintenances, because one of them may have taken the node out.
+func (o *Objects) DeadSince(health faults.Health, history []*fettlev1alpha1.Maintenance) time.Time {
+	if o.RepairsUnread != nil {
+		return time.Time{}
+	}
+	return ticket.DeadSince(health, history, o.Now)
+}
+
+// InService reports whether the node takes pods, and has no problem other than a degraded check.
+func (n *Node) InService() bool {
+	return n.TakesPods && (n.Verdict == Healthy || n.Verdict == Degraded)
+}
+
+func (n *Node) IsFaulty() bool {
+	return slices.Contains([]Verdict{Unhealthy, Silent, NotReady}, n.Verdict)
+}
+
+func RunsAsUnit(host *fettlev1alpha1.Host) bool {
+	return host.Status.Agent != nil && host.Status.Agent.Mode == "Service"
+}
+
+func Selects(nw *nodewrightv1alpha1.NodeWright, node *corev1.Node) bool {
+	selector, err := metav1.LabelSelectorAsSelector(&nw.Spec.NodeSelectors)
+	return err == nil && selector.Matches(labels.Set(node.Labels))
 }

@@ -1,5 +1,5 @@
-// Package fleet turns API objects into what an operator asks for: a verdict for each node, the causes that nodes share, the
-// progress of rollouts, and the chain that explains a node.
+// Package fleet loads the fleet, and summarizes its nodes, Maintenances and rollouts. The packages history, tickets, status and
+// why build on it, for the commands and for the web view.
 //
 // Loader reads Objects from the API server. Everything else is a pure function of Objects, so a caller may also fill them
 // from watches. The JSON keys of the result types are the output of -o json, and part of the API.
@@ -81,8 +81,8 @@ type named[T any] interface {
 	GetName() string
 }
 
-// find returns the object of that name, or nil.
-func find[T any, P named[T]](objects []T, name string) P {
+// Find returns the object of that name, or nil.
+func Find[T any, P named[T]](objects []T, name string) P {
 	for i := range objects {
 		if P(&objects[i]).GetName() == name {
 			return &objects[i]
@@ -91,8 +91,8 @@ func find[T any, P named[T]](objects []T, name string) P {
 	return nil
 }
 
-// index maps names to objects.
-func index[T any, P named[T]](objects []T) map[string]P {
+// Index maps names to objects.
+func Index[T any, P named[T]](objects []T) map[string]P {
 	byName := make(map[string]P, len(objects))
 	for i := range objects {
 		byName[P(&objects[i]).GetName()] = &objects[i]

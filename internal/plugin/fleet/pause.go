@@ -6,7 +6,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/decide/view"
 )
 
-const reasonFleetPaused = string(planner.FleetPaused)
+const ReasonFleetPaused = string(planner.FleetPaused)
 
 // Pause is the fleet-wide pause.
 type Pause struct {
@@ -21,30 +21,4 @@ func (o *Objects) Pause() *Pause {
 		return nil
 	}
 	return &Pause{FleetPause: *o.Policy.Spec.Pause, Message: view.DescribePause(o.Policy.Spec.Pause)}
-}
-
-// pauseProblem reports a pause, because only a person ends it.
-func (o *Objects) pauseProblem(hints Hints) *Problem {
-	if o.Pause() == nil {
-		return nil
-	}
-	return &Problem{
-		Subject: "fleet", Reason: reasonFleetPaused, Message: "no rollout, Maintenance or repair starts; checks and taints continue",
-		Command: hints.Plugin("resume", "--all"),
-	}
-}
-
-func (e *explainer) explainPause() {
-	if p := e.Pause(); p != nil {
-		e.out.Chain = append(e.out.Chain, Link{Kind: "fleet", Reason: reasonFleetPaused, Text: "all work is paused: " + p.Message})
-	}
-}
-
-// actResumeFleet offers to end the pause, and reports whether there is one. What led to the pause must be fixed first.
-func (e *explainer) actResumeFleet() bool {
-	p := e.pauseProblem(e.hints)
-	if p != nil {
-		e.offer(rankResume, "When work may continue on all nodes, end the pause", p.Command)
-	}
-	return p != nil
 }

@@ -44,11 +44,11 @@ func (o *Objects) RackKey() string {
 // Racks groups the nodes by rack.
 func (o *Objects) Racks() RackList {
 	list := RackList{Label: cmp.Or(o.RackKey(), cliqueLabel), WholeRacks: o.RackKey() != "", Racks: []Rack{}, WithoutRack: []string{}}
-	hosts := index(o.Hosts)
+	hosts := Index(o.Hosts)
 	for i := range o.Nodes {
 		node := &o.Nodes[i]
 		name := racks.ByKey(node, list.Label)
-		if h := hostOf(node, hosts[node.Name]).Status.Hardware; h != nil && !list.WholeRacks { // the Node then has no record of a lost label
+		if h := HostOf(node, hosts[node.Name]).Status.Hardware; h != nil && !list.WholeRacks { // the Node then has no record of a lost label
 			name = cmp.Or(name, h.Location.Clique)
 		}
 		if name == "" {
@@ -63,7 +63,7 @@ func (o *Objects) Racks() RackList {
 		r := &list.Racks[at]
 		r.Total++
 		r.Nodes = append(r.Nodes, node.Name)
-		if capacity.TakesPods(node, o.problemTaints(node)) {
+		if capacity.TakesPods(node, o.ProblemTaints(node)) {
 			r.TakePods++
 		} else {
 			r.OutOfService = append(r.OutOfService, node.Name)

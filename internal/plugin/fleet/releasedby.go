@@ -42,12 +42,12 @@ func faultKeyPrefix(f fettlev1alpha1.HostFault) string {
 	return fmt.Sprintf("%s%x-", releasedByPrefix, sum[:4])
 }
 
-func faultKey(f fettlev1alpha1.HostFault) string {
+func FaultKey(f fettlev1alpha1.HostFault) string {
 	return faultKeyPrefix(f) + strconv.FormatInt(f.Start.Unix(), 10)
 }
 
-// earlierFaultKeys returns the Host's annotations for the earlier occurrences of a fault, oldest first.
-func earlierFaultKeys(host *fettlev1alpha1.Host, f fettlev1alpha1.HostFault) (keys []string) {
+// EarlierFaultKeys returns the Host's annotations for the earlier occurrences of a fault, oldest first.
+func EarlierFaultKeys(host *fettlev1alpha1.Host, f fettlev1alpha1.HostFault) (keys []string) {
 	if f.FirstStart == nil {
 		return nil
 	}
@@ -60,16 +60,6 @@ func earlierFaultKeys(host *fettlev1alpha1.Host, f fettlev1alpha1.HostFault) (ke
 	return keys
 }
 
-// addReleasers names the users who have released this occurrence of a fault, and the last one before it.
-func (f *Fault) addReleasers(host *fettlev1alpha1.Host, entry fettlev1alpha1.HostFault) {
-	if entry.EndedBy == fettlev1alpha1.FaultReleased {
-		f.ReleasedBy = host.Annotations[faultKey(entry)]
-	}
-	if earlier := earlierFaultKeys(host, entry); len(earlier) > 0 {
-		f.EarlierReleasedBy = host.Annotations[earlier[len(earlier)-1]]
-	}
-}
-
 // FaultReleaseNames returns the annotations of a merge patch that name the user who releases the faults of a Host. user may be
 // empty. It removes the names for faults that have left the record.
 func FaultReleaseNames(host *fettlev1alpha1.Host, user string) map[string]any {
@@ -80,7 +70,7 @@ func FaultReleaseNames(host *fettlev1alpha1.Host, user string) map[string]any {
 		}
 	}
 	for _, f := range host.Status.Faults {
-		for _, key := range append(earlierFaultKeys(host, f), faultKey(f)) {
+		for _, key := range append(EarlierFaultKeys(host, f), FaultKey(f)) {
 			delete(names, key)
 		}
 	}
@@ -88,9 +78,9 @@ func FaultReleaseNames(host *fettlev1alpha1.Host, user string) map[string]any {
 		switch {
 		case host.Releases(f): // another user was first
 		case user == "":
-			names[faultKey(f)] = nil
+			names[FaultKey(f)] = nil
 		default:
-			names[faultKey(f)] = user
+			names[FaultKey(f)] = user
 		}
 	}
 	return names

@@ -35,39 +35,39 @@ var phaseOrder = []string{PhaseFailed, PhaseDraining, PhaseSettling, PhaseWorkin
 // Rollouts returns the progress of all NodeWrights, in the order in which they run.
 func (o *Objects) Rollouts() []Rollout {
 	rollouts := []Rollout{}
-	for _, nw := range o.orderedNodeWrights() {
-		rollouts = append(rollouts, o.rollout(nw))
+	for _, nw := range o.OrderedNodeWrights() {
+		rollouts = append(rollouts, o.RolloutOf(nw))
 	}
 	return rollouts
 }
 
 // Rollout returns the progress of one NodeWright, if it exists.
 func (o *Objects) Rollout(name string) (r Rollout, found bool) {
-	nw := find(o.NodeWrights, name)
+	nw := Find(o.NodeWrights, name)
 	if nw == nil {
 		return Rollout{}, false
 	}
-	return o.rollout(nw), true
+	return o.RolloutOf(nw), true
 }
 
-func (o *Objects) orderedNodeWrights() []*nodewrightv1alpha1.NodeWright {
-	return slices.SortedFunc(maps.Values(index(o.NodeWrights)), view.CompareNodeWrights)
+func (o *Objects) OrderedNodeWrights() []*nodewrightv1alpha1.NodeWright {
+	return slices.SortedFunc(maps.Values(Index(o.NodeWrights)), view.CompareNodeWrights)
 }
 
-func (o *Objects) rollout(nw *nodewrightv1alpha1.NodeWright) Rollout {
+func (o *Objects) RolloutOf(nw *nodewrightv1alpha1.NodeWright) Rollout {
 	r := Rollout{
 		Name: nw.Name, Status: cmp.Or(nw.Status.Status, nodewrightv1alpha1.StatusUnknown), Packages: nw.Status.PackageList,
 		Observed: nw.Status.ObservedGeneration == nw.Generation, Halted: apimeta.IsStatusConditionTrue(nw.Status.Conditions, status.Halted),
-		Compartments: []Compartment{}, Nodes: []NodeWork{}, Waits: o.waits(nw), FleetPause: o.Pause(),
+		Compartments: []Compartment{}, Nodes: []NodeWork{}, Waits: o.Waits(nw), FleetPause: o.Pause(),
 	}
 	_, _ = fmt.Sscanf(nw.Status.CompleteNodes, "%d/%d", &r.Complete, &r.Total) // empty before the first status
-	settled := r.Observed && len(o.pendingOperations(nw.Name)) == 0
+	settled := r.Observed && len(o.PendingOperations(nw.Name)) == 0
 	r.Done = settled && apimeta.IsStatusConditionTrue(nw.Status.Conditions, status.Ready) && nw.DeletionTimestamp == nil
 	r.Stuck = settled && !r.Done && r.Status != nodewrightv1alpha1.StatusInProgress && slices.ContainsFunc(r.Waits, stops)
 
 	batches := map[string]map[int]Batch{}
 	for i := range o.HostWorks {
-		w, admission := o.nodeWork(nw, &o.HostWorks[i])
+		w, admission := o.NodeWork(nw, &o.HostWorks[i])
 		if admission == nil {
 			continue
 		}
@@ -98,7 +98,7 @@ func (o *Objects) rollout(nw *nodewrightv1alpha1.NodeWright) Rollout {
 // countsInBatch reports whether the admission of a host belongs to the batches of the current rollout. A host keeps its last
 // admission until its next turn, and the batch numbers of two rollouts can be the same without a restart between them.
 func countsInBatch(nw *nodewrightv1alpha1.NodeWright, work *fettlev1alpha1.HostWork) bool {
-	planned, _ := planOf(nw, work)
+	planned, _ := PlanOf(nw, work)
 	a := planned.Admission
 	state := nw.Status.CompartmentStatuses[a.Compartment].BatchState
 	if state == nil || a.Batch == 0 || a.Picked.Before(state.Began) {
@@ -109,11 +109,11 @@ func countsInBatch(nw *nodewrightv1alpha1.NodeWright, work *fettlev1alpha1.HostW
 	}
 	on, listed := nw.Status.NodeStatus[work.Name]
 	hasNewWork := listed && on != nodewrightv1alpha1.StatusComplete
-	return !hasNewWork && hasCurrentVersions(nw, planned)
+	return !hasNewWork && HasCurrentVersions(nw, planned)
 }
 
-// hasCurrentVersions reports whether a plan has each package of the NodeWright in its current version.
-func hasCurrentVersions(nw *nodewrightv1alpha1.NodeWright, planned *fettlev1alpha1.PlannedWork) bool {
+// HasCurrentVersions reports whether a plan has each package of the NodeWright in its current version.
+func HasCurrentVersions(nw *nodewrightv1alpha1.NodeWright, planned *fettlev1alpha1.PlannedWork) bool {
 	for name := range nw.Spec.Packages {
 		if !slices.ContainsFunc(planned.Packages, func(p fettlev1alpha1.PlannedPackage) bool {
 			return p.Name == name && p.Spec.Version == nw.Spec.Packages[name].Version
@@ -138,7 +138,7 @@ func (b Batch) with(w *NodeWork) Batch {
 	return b
 }
 
-func (o *Objects) pendingOperations(nodeWright string) (pending []*fettlev1alpha1.Operation) {
+func (o *Objects) PendingOperations(nodeWright string) (pending []*fettlev1alpha1.Operation) {
 	for i := range o.Operations {
 		op := &o.Operations[i]
 		if op.Spec.NodeWright == nodeWright && op.Status.Phase != fettlev1alpha1.OperationDone && op.Status.Phase != fettlev1alpha1.OperationFailed {
@@ -148,8 +148,8 @@ func (o *Objects) pendingOperations(nodeWright string) (pending []*fettlev1alpha
 	return pending
 }
 
-// waits returns the conditions of a NodeWright that delay it.
-func (o *Objects) waits(nw *nodewrightv1alpha1.NodeWright) []Wait {
+// Waits returns the conditions of a NodeWright that delay it.
+func (o *Objects) Waits(nw *nodewrightv1alpha1.NodeWright) []Wait {
 	all := []Wait{}
 	for _, c := range nw.Status.Conditions {
 		w := Wait{Type: c.Type, Reason: c.Reason, Message: c.Message, NeedsPerson: true}
@@ -164,9 +164,9 @@ func (o *Objects) waits(nw *nodewrightv1alpha1.NodeWright) []Wait {
 			w.NeedsPerson = c.Reason == status.StartupTaintMissing
 		case status.PolicyHolds:
 			lasts := c.Reason == string(planner.FleetStopped) || c.Reason == string(planner.Storm)
-			w.NeedsPerson = lasts || c.Reason == string(planner.BudgetSpent) && !o.anyInProgress()
+			w.NeedsPerson = lasts || c.Reason == string(planner.BudgetSpent) && !o.AnyInProgress()
 		case status.DrainBlocked:
-			w.NeedsPerson = !o.awaitsReplacement(c.Reason, c.LastTransitionTime.Time)
+			w.NeedsPerson = !o.AwaitsReplacement(c.Reason, c.LastTransitionTime.Time)
 		case status.ConfigHeld:
 			w.NeedsPerson = c.Reason == status.ConfigNotWritten
 		case status.Blocked:
@@ -182,14 +182,14 @@ func (o *Objects) waits(nw *nodewrightv1alpha1.NodeWright) []Wait {
 // replacementTime is how long a PodDisruptionBudget may delay a drain before that needs a person.
 const replacementTime = 5 * time.Minute
 
-// awaitsReplacement reports whether the delay of a drain is still ordinary. A PodDisruptionBudget allows no eviction until the
+// AwaitsReplacement reports whether the delay of a drain is still ordinary. A PodDisruptionBudget allows no eviction until the
 // replacement of the last evicted pod is ready.
-func (o *Objects) awaitsReplacement(reason string, since time.Time) bool {
+func (o *Objects) AwaitsReplacement(reason string, since time.Time) bool {
 	return reason == string(eviction.PodDisruptionBudget) && o.Now.Sub(since) < replacementTime
 }
 
-// anyInProgress reports whether a rollout or a Maintenance works on a node, and so may return it to the budget.
-func (o *Objects) anyInProgress() bool {
+// AnyInProgress reports whether a rollout or a Maintenance works on a node, and so may return it to the budget.
+func (o *Objects) AnyInProgress() bool {
 	for i := range o.NodeWrights {
 		if o.NodeWrights[i].Status.Status == nodewrightv1alpha1.StatusInProgress {
 			return true
@@ -208,8 +208,8 @@ func stops(w Wait) bool {
 	return slices.Contains([]string{status.Halted, status.NodesFailed, status.NotPossible, status.DeploymentPolicyNotFound}, w.Type)
 }
 
-// planOf returns the plan of a NodeWright on a host and the agent's progress with it. Each can be nil.
-func planOf(nw *nodewrightv1alpha1.NodeWright, work *fettlev1alpha1.HostWork) (planned *fettlev1alpha1.PlannedWork, progress *fettlev1alpha1.WorkProgress) {
+// PlanOf returns the plan of a NodeWright on a host and the agent's progress with it. Each can be nil.
+func PlanOf(nw *nodewrightv1alpha1.NodeWright, work *fettlev1alpha1.HostWork) (planned *fettlev1alpha1.PlannedWork, progress *fettlev1alpha1.WorkProgress) {
 	if i := slices.IndexFunc(work.Spec.Work, func(w fettlev1alpha1.PlannedWork) bool { return w.UID == nw.UID }); i >= 0 {
 		planned = &work.Spec.Work[i]
 	}
@@ -219,9 +219,9 @@ func planOf(nw *nodewrightv1alpha1.NodeWright, work *fettlev1alpha1.HostWork) (p
 	return planned, progress
 }
 
-// nodeWork returns the progress of a NodeWright on a host. The admission is nil if the host has none that counts.
-func (o *Objects) nodeWork(nw *nodewrightv1alpha1.NodeWright, work *fettlev1alpha1.HostWork) (NodeWork, *fettlev1alpha1.Admission) {
-	planned, progress := planOf(nw, work)
+// NodeWork returns the progress of a NodeWright on a host. The admission is nil if the host has none that counts.
+func (o *Objects) NodeWork(nw *nodewrightv1alpha1.NodeWright, work *fettlev1alpha1.HostWork) (NodeWork, *fettlev1alpha1.Admission) {
+	planned, progress := PlanOf(nw, work)
 	if planned == nil || planned.Admission == nil || planned.Admission.Outcome == fettlev1alpha1.AdmissionWithdrawn {
 		return NodeWork{}, nil
 	}
@@ -297,7 +297,7 @@ func (o *Objects) draining(nodeWright string) (nodes []string) {
 // blockers returns the pods that block the drain of a node. It asks the controller's own rules, because the NodeWright's
 // condition names only the first nodes.
 func (o *Objects) blockers(nw *nodewrightv1alpha1.NodeWright, node string) (found []Blocker) {
-	rules := view.RulesOf(nw, o.jobSelector()).Among(o.HistoryOf(node))
+	rules := view.RulesOf(nw, o.JobSelector()).Among(o.HistoryOf(node))
 	budgets := eviction.BudgetsIn(o.Budgets)
 	for i := range o.DrainPods {
 		pod := &o.DrainPods[i]
@@ -312,8 +312,8 @@ func (o *Objects) blockers(nw *nodewrightv1alpha1.NodeWright, node string) (foun
 	return found
 }
 
-// jobSelector returns the FleetPolicy's selector of protected pods, or nil.
-func (o *Objects) jobSelector() *eviction.JobSelector {
+// JobSelector returns the FleetPolicy's selector of protected pods, or nil.
+func (o *Objects) JobSelector() *eviction.JobSelector {
 	if o.Policy == nil {
 		return nil
 	}

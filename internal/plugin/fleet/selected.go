@@ -16,14 +16,3 @@ func (o *Objects) OnNodes(names sets.Set[string]) *Objects {
 	some.Maintenances = slices.DeleteFunc(slices.Clone(o.Maintenances), func(m fettlev1alpha1.Maintenance) bool { return !names.Has(m.Spec.NodeName) })
 	return &some
 }
-
-// OnNodes returns the entries of some nodes. The ticket of a rack stays whole if it includes any of them.
-func (l TicketList) OnNodes(names sets.Set[string]) TicketList {
-	isSelected := func(t Ticket) bool { return names.Has(t.Node) }
-	l.Tickets = slices.DeleteFunc(slices.Clone(l.Tickets), func(t Ticket) bool {
-		inRack := t.Rack != nil && slices.ContainsFunc(t.Rack.Nodes, isSelected)
-		return !isSelected(t) && !inRack
-	})
-	l.NotQuarantined = slices.DeleteFunc(slices.Clone(l.NotQuarantined), func(name string) bool { return !names.Has(name) })
-	return l
-}

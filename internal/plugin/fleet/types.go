@@ -3,7 +3,6 @@ package fleet
 import (
 	"time"
 
-	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
 )
 
@@ -86,13 +85,13 @@ type Node struct {
 	// Rack is set under disruption.wholeRacks.
 	Rack string `json:"rack,omitempty"`
 
-	// notReady and silent are the states of the kubelet and the agent, whatever the verdict is.
-	notReady, silent bool
-	agentStarted     time.Time
+	// KubeletDown and silent are the states of the kubelet and the agent, whatever the verdict is.
+	KubeletDown, AgentSilent bool
+	AgentStarted             time.Time
 	// queued is true if a repair has closed the node, and waits for more than its jobs.
 	queued bool
-	// dead is true if the node has a ticket because both are silent.
-	dead bool
+	// Dead is true if the node has a ticket because both are silent.
+	Dead bool
 	// quarantinedFor distinguishes quarantines that have the same Reason.
 	quarantinedFor string
 }
@@ -112,17 +111,6 @@ type Cause struct {
 	Nodes []string  `json:"nodes"`
 }
 
-// Link is one step of an explanation.
-type Link struct {
-	// Kind is what the link is about, such as check, condition, rule, taint, rollout or waits for.
-	Kind string `json:"kind"`
-	Name string `json:"name,omitempty"`
-	// Reason is the reason in the API object, if it has one.
-	Reason string `json:"reason,omitempty"`
-	// Text can have several lines.
-	Text string `json:"text"`
-}
-
 // Action is a next step for the operator.
 type Action struct {
 	// Purpose tells what the command does, or what to do if there is no command.
@@ -131,20 +119,6 @@ type Action struct {
 	Command string `json:"command,omitempty"`
 	// Values is YAML for the place that Purpose names.
 	Values string `json:"values,omitempty"`
-}
-
-// Explanation is the answer to "why": the links from cause to effect, and what helps.
-type Explanation struct {
-	// Subject is node/NAME or nodewright/NAME.
-	Subject string `json:"subject"`
-	// Summary is the answer in one sentence.
-	Summary string `json:"summary"`
-	Chain   []Link `json:"chain"`
-	// Actions has advice without a command, then the best command, and then at most two others. What helps the node's pods or
-	// other nodes follows, and a silence is last.
-	Actions []Action `json:"actions"`
-	// Short has the fault of a node, what Fettle does and the next command. It is nil if there is nothing to leave out.
-	Short *Explanation `json:"-"`
 }
 
 // Rollout is the progress of a NodeWright.
@@ -226,28 +200,4 @@ type Wait struct {
 	Message string `json:"message"`
 	// NeedsPerson is true if the wait does not end by itself.
 	NeedsPerson bool `json:"needsPerson"`
-}
-
-// Problem is something that needs a person or, in Status.Expected, that ends without one.
-type Problem struct {
-	// Subject is what has the problem, such as "37 nodes" or nodewright/NAME.
-	Subject string `json:"subject"`
-	Reason  string `json:"reason"`
-	Message string `json:"message,omitempty"`
-	// Nodes are set if the subject is nodes. Since is their earliest time.
-	Nodes []string  `json:"nodes,omitempty"`
-	Since time.Time `json:"since,omitzero"`
-	// Deadline is when the first of the nodes must be back from planned downtime.
-	Deadline time.Time `json:"deadline,omitzero"`
-	// LikelyCause is a workload that had the faulty GPU on each of the nodes.
-	LikelyCause fettlev1alpha1.Workload `json:"likelyCause,omitzero"`
-	// SwitchOff states whether quarantined nodes are safe to switch off.
-	SwitchOff string `json:"switchOff,omitempty"`
-	// Command shows more, or helps.
-	Command string `json:"command,omitempty"`
-	// Fix has the values that end the problem.
-	Fix Action `json:"fix,omitzero"`
-	// SilenceCommands overrule a storm that is a false alarm, each on one kind of host. SilenceCommand is the first.
-	SilenceCommands []string `json:"silenceCommands,omitempty"`
-	SilenceCommand  string   `json:"silenceCommand,omitempty"`
 }

@@ -10,6 +10,8 @@ import (
 
 	"github.com/fettle-dev/fettle/internal/plugin/fleet"
 	"github.com/fettle-dev/fettle/internal/plugin/session"
+	"github.com/fettle-dev/fettle/internal/plugin/status"
+	"github.com/fettle-dev/fettle/internal/plugin/why"
 )
 
 func newSession() (*session.Session, *strings.Builder) {
@@ -66,7 +68,7 @@ func TestWatchRedrawsWithinTheScreen(t *testing.T) {
 
 func TestStatusOfALargeFleetFitsOneScreen(t *testing.T) {
 	s, out := newSession()
-	printStatus(s, &fleet.Status{Rules: make([]fleet.Rule, 50), Rollouts: make([]fleet.Rollout, 50), Problems: make([]fleet.Problem, 50)})
+	printStatus(s, &status.Status{Rules: make([]status.Rule, 50), Rollouts: make([]fleet.Rollout, 50), Problems: make([]status.Problem, 50)})
 	if lines := strings.Count(out.String(), "\n"); lines > 30 || !strings.Contains(out.String(), "and 44 more") {
 		t.Errorf("%d lines:\n%s", lines, out)
 	}
@@ -78,7 +80,7 @@ func TestPauseComesFirst(t *testing.T) {
 	if err := yaml.UnmarshalStrict([]byte(paused), o); err != nil {
 		t.Fatal(err)
 	}
-	status := o.Status(fleet.Hints{})
+	status := status.Of(o, fleet.Hints{})
 	rollout, _ := o.Rollout("w")
 	for name, show := range map[string]func(*session.Session){
 		"status":  func(s *session.Session) { printStatus(s, &status) },
@@ -91,8 +93,8 @@ func TestPauseComesFirst(t *testing.T) {
 			t.Errorf("%s:\n%s", name, out)
 		}
 	}
-	node, _ := o.WhyNode("a", fleet.Hints{})
-	work, _ := o.WhyNodeWright("w", fleet.Hints{})
+	node, _ := why.Node(o, "a", fleet.Hints{})
+	work, _ := why.NodeWright(o, "w", fleet.Hints{})
 	for _, reason := range []string{status.Problems[0].Reason, node.Chain[0].Reason, work.Chain[0].Reason} {
 		if reason != "FleetPaused" {
 			t.Errorf("%s comes before the pause", reason)
@@ -106,7 +108,7 @@ func TestStatusWatchPrintsEachChangeOnce(t *testing.T) {
 		s.Output = format
 		view := &statusView{session: s}
 		for second, problems := range []int{0, 0, 1, 1, 0} {
-			if err := view.show(&fleet.Status{Problems: make([]fleet.Problem, problems)}, time.Unix(int64(second), 0)); err != nil {
+			if err := view.show(&status.Status{Problems: make([]status.Problem, problems)}, time.Unix(int64(second), 0)); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -118,14 +120,14 @@ func TestStatusWatchPrintsEachChangeOnce(t *testing.T) {
 
 func TestStatusShowsTheWarningOfARepairPolicy(t *testing.T) {
 	s, out := newSession()
-	printStatus(s, &fleet.Status{RepairPolicies: []fleet.RepairPolicy{{Name: "cpu"}, {Name: "gpu", Warning: "rule r is ignored"}}})
+	printStatus(s, &status.Status{RepairPolicies: []fleet.RepairPolicy{{Name: "cpu"}, {Name: "gpu", Warning: "rule r is ignored"}}})
 	if got := out.String(); !strings.Contains(got, "gpu: warning: rule r is ignored") || strings.Contains(got, "cpu: warning") {
 		t.Errorf("got:\n%s", got)
 	}
 }
 
 func TestStatusShowsWhatIsExpectedAndWaitsOnlyForAStart(t *testing.T) {
-	status := &fleet.Status{Expected: []fleet.Problem{
+	status := &status.Status{Expected: []status.Problem{
 		{Subject: "node a", Reason: "Rebooting", Message: "due back by noon"}, {Subject: "controller", Reason: "Starting"},
 	}}
 	s, out := newSession()

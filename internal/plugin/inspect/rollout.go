@@ -12,6 +12,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/decide/status"
 	"github.com/fettle-dev/fettle/internal/plugin/fleet"
 	"github.com/fettle-dev/fettle/internal/plugin/session"
+	"github.com/fettle-dev/fettle/internal/plugin/why"
 )
 
 func newRolloutStatus(s *session.Session) *cobra.Command {
@@ -115,7 +116,7 @@ const (
 
 func printRollout(s *session.Session, r *fleet.Rollout, now time.Time) {
 	printPause(s, r.FleetPause)
-	s.Paint(session.Bold, r.Headline())
+	s.Paint(session.Bold, why.Headline(r))
 	fmt.Fprintf(s.Out, "\nPackages: %s\n", brief(s, cmp.Or(r.Packages, "none"), 100))
 	if len(r.Compartments) > 0 {
 		table := session.NewColumns("COMPARTMENT", "PROGRESS", "COMPLETE", "ACTIVE", "BUDGET", "BATCHES")

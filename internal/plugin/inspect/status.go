@@ -14,6 +14,8 @@ import (
 
 	"github.com/fettle-dev/fettle/internal/plugin/fleet"
 	"github.com/fettle-dev/fettle/internal/plugin/session"
+	"github.com/fettle-dev/fettle/internal/plugin/status"
+	"github.com/fettle-dev/fettle/internal/plugin/why"
 	"github.com/fettle-dev/fettle/internal/version"
 )
 
@@ -52,24 +54,24 @@ interrupt it, unless you add --wait or --timeout.`,
 // statusOutput is the output of -o json.
 type statusOutput struct {
 	Plugin string `json:"pluginVersion"`
-	*fleet.Status
+	*status.Status
 }
 
-func newStatusOutput(status *fleet.Status) statusOutput {
+func newStatusOutput(status *status.Status) statusOutput {
 	return statusOutput{Plugin: version.String(), Status: status}
 }
 
 func runStatus(ctx context.Context, s *session.Session, wait bool, timeout time.Duration) error {
 	var objects *fleet.Objects
-	var status fleet.Status
+	var summary status.Status
 	waitsFor := ""
 	err := s.Poll(ctx, timeout, func(ctx context.Context) (bool, error) {
-		o, err := load(ctx, s, fleet.StatusParts)
+		o, err := load(ctx, s, status.Parts)
 		if err != nil {
 			return false, err
 		}
-		objects, status = o, o.Status(s.Hints())
-		pending := awaited(&status)
+		objects, summary = o, status.Of(o, s.Hints())
+		pending := awaited(&summary)
 		if !wait || len(pending) == 0 {
 			return true, nil
 		}
@@ -83,32 +85,32 @@ func runStatus(ctx context.Context, s *session.Session, wait bool, timeout time.
 		return err
 	}
 	warn(ctx, s, objects)
-	if err := s.Print(newStatusOutput(&status), func() { printStatus(s, &status) }); err != nil {
+	if err := s.Print(newStatusOutput(&summary), func() { printStatus(s, &summary) }); err != nil {
 		return err
 	}
 	switch {
 	case err != nil:
-		return session.TimedOut(err, timeout, waitsFor, awaited(&status)[0].Command)
-	case len(status.Problems) > 0:
+		return session.TimedOut(err, timeout, waitsFor, awaited(&summary)[0].Command)
+	case len(summary.Problems) > 0:
 		return session.Exit(session.ExitAttention, nil)
 	}
 	return nil
 }
 
 // awaited returns what --wait waits for.
-func awaited(status *fleet.Status) []fleet.Problem {
+func awaited(status *status.Status) []status.Problem {
 	return slices.Concat(status.Problems, status.Starting())
 }
 
 // statusSections are the sections of the screen, in order.
 var statusSections = []struct {
 	title string
-	lines func(*fleet.Status) []string
+	lines func(*status.Status) []string
 	// optional sections are left out if they are empty.
 	optional bool
 }{
 	{"Components", componentLines, false},
-	{"Versions", func(st *fleet.Status) []string {
+	{"Versions", func(st *status.Status) []string {
 		return []string{"plugin " + version.String() + "; agents " + describeVersions(st.AgentVersions)}
 	}, false},
 	{"Heartbeats", fleetLines, false},
@@ -120,8 +122,8 @@ var statusSections = []struct {
 	{"Repairs", repairLines, true},
 	{"Maintenance", maintenanceLines, true},
 	{"Silences", silenceLines, true},
-	{"Expected", func(st *fleet.Status) []string { return entryLines(st.Expected) }, true},
-	{"Warnings", func(st *fleet.Status) []string { return entryLines(st.Warnings) }, true},
+	{"Expected", func(st *status.Status) []string { return entryLines(st.Expected) }, true},
+	{"Warnings", func(st *status.Status) []string { return entryLines(st.Warnings) }, true},
 }
 
 // Limits that keep the output on one screen, unless it is wide.
@@ -130,7 +132,7 @@ const (
 	maxProblems     = 6
 )
 
-func printStatus(s *session.Session, st *fleet.Status) {
+func printStatus(s *session.Session, st *status.Status) {
 	printPause(s, st.Pause)
 	for _, section := range statusSections {
 		lines := section.lines(st)
@@ -185,7 +187,7 @@ func printStatus(s *session.Session, st *fleet.Status) {
 	}
 }
 
-func componentLines(st *fleet.Status) (lines []string) {
+func componentLines(st *status.Status) (lines []string) {
 	for _, c := range st.Components {
 		lines = append(lines, fmt.Sprintf("%s %s: %d/%d ready", c.Name, cmp.Or(c.Version, "(no tag)"), c.Ready, c.Desired))
 	}
@@ -204,7 +206,7 @@ func describeVersions(counts map[string]int) string {
 	return cmp.Or(strings.Join(versions, ", "), "none")
 }
 
-func fleetLines(st *fleet.Status) []string {
+func fleetLines(st *status.Status) []string {
 	switch {
 	case st.Fleet == nil:
 		return []string{"no FleetPolicy, so the state is only in the controller's metrics"}
@@ -214,7 +216,7 @@ func fleetLines(st *fleet.Status) []string {
 	return []string{strings.TrimSuffix(st.Fleet.Verdict+": "+st.Fleet.Message, ": ")}
 }
 
-func budgetLines(st *fleet.Status) []string {
+func budgetLines(st *status.Status) []string {
 	if st.Budget == nil {
 		return []string{"no cluster-wide limit"}
 	}
@@ -226,7 +228,7 @@ func budgetLines(st *fleet.Status) []string {
 	return append([]string{line}, st.Budget.DescribePools()...)
 }
 
-func nodeLines(st *fleet.Status) []string {
+func nodeLines(st *status.Status) []string {
 	var counts []string
 	for _, v := range fleet.Verdicts {
 		if n := st.Nodes.Verdicts[v]; n > 0 {
@@ -240,21 +242,21 @@ func nodeLines(st *fleet.Status) []string {
 }
 
 // ruleLines lists the rules that taint the most nodes first.
-func ruleLines(st *fleet.Status) (lines []string) {
-	for _, r := range slices.SortedStableFunc(slices.Values(st.Rules), func(a, b fleet.Rule) int { return b.Tainted - a.Tainted }) {
+func ruleLines(st *status.Status) (lines []string) {
+	for _, r := range slices.SortedStableFunc(slices.Values(st.Rules), func(a, b status.Rule) int { return b.Tainted - a.Tainted }) {
 		lines = append(lines, fmt.Sprintf("%s: %s, %d of %s tainted", r.Name, r.State, r.Tainted, fleet.Count(r.Selected, "node")))
 	}
 	return lines
 }
 
-func windowLines(st *fleet.Status) (lines []string) {
+func windowLines(st *status.Status) (lines []string) {
 	for _, w := range st.Windows {
 		lines = append(lines, w.String())
 	}
 	return lines
 }
 
-func repairLines(st *fleet.Status) (lines []string) {
+func repairLines(st *status.Status) (lines []string) {
 	for i := range st.RepairPolicies {
 		p := &st.RepairPolicies[i]
 		lines = append(lines, fmt.Sprintf("%s: %s, %s", p.Name, p.State, p.Counts()))
@@ -265,7 +267,7 @@ func repairLines(st *fleet.Status) (lines []string) {
 	return lines
 }
 
-func maintenanceLines(st *fleet.Status) []string {
+func maintenanceLines(st *status.Status) []string {
 	var counts []string
 	for _, phase := range slices.Sorted(maps.Keys(st.Maintenances)) {
 		counts = append(counts, fmt.Sprintf("%d %s", st.Maintenances[phase], phase))
@@ -276,7 +278,7 @@ func maintenanceLines(st *fleet.Status) []string {
 	return []string{strings.Join(counts, ", ")}
 }
 
-func entryLines(entries []fleet.Problem) (lines []string) {
+func entryLines(entries []status.Problem) (lines []string) {
 	for i := range entries {
 		p := &entries[i]
 		lines = append(lines, fmt.Sprintf("%s (%s): %s", p.Subject, p.Reason, p.Message))
@@ -285,11 +287,11 @@ func entryLines(entries []fleet.Problem) (lines []string) {
 }
 
 // rolloutLines lists the rollouts that are not complete first.
-func rolloutLines(st *fleet.Status) []string {
+func rolloutLines(st *status.Status) []string {
 	var open, done []string
 	for i := range st.Rollouts {
 		r := &st.Rollouts[i]
-		if line := strings.TrimPrefix(r.Headline(), "NodeWright "); r.Done {
+		if line := strings.TrimPrefix(why.Headline(r), "NodeWright "); r.Done {
 			done = append(done, line)
 		} else {
 			open = append(open, line)
@@ -298,7 +300,7 @@ func rolloutLines(st *fleet.Status) []string {
 	return append(open, done...)
 }
 
-func silenceLines(st *fleet.Status) (lines []string) {
+func silenceLines(st *status.Status) (lines []string) {
 	for i := range st.Silences {
 		s := &st.Silences[i]
 		lines = append(lines, s.Target()+": "+s.FaultWithCodes()+" "+s.Terms())

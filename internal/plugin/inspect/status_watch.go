@@ -7,15 +7,15 @@ import (
 	"reflect"
 	"time"
 
-	"github.com/fettle-dev/fettle/internal/plugin/fleet"
 	"github.com/fettle-dev/fettle/internal/plugin/session"
+	"github.com/fettle-dev/fettle/internal/plugin/status"
 )
 
 // watchStatus shows each change of the status. If wait is true, it ends when nothing needs a person.
 func watchStatus(ctx context.Context, s *session.Session, wait bool, timeout time.Duration) error {
 	view := &statusView{session: s}
 	err := s.Poll(ctx, timeout, func(ctx context.Context) (bool, error) {
-		o, err := load(ctx, s, fleet.StatusParts)
+		o, err := load(ctx, s, status.Parts)
 		if err != nil {
 			view.screen = screen{} // a warning follows, so the next state starts below it
 			return false, err
@@ -23,7 +23,7 @@ func watchStatus(ctx context.Context, s *session.Session, wait bool, timeout tim
 		if view.last == nil {
 			warn(ctx, s, o)
 		}
-		status := o.Status(s.Hints())
+		status := status.Of(o, s.Hints())
 		return wait && len(awaited(&status)) == 0, view.show(&status, o.Now)
 	})
 	switch {
@@ -42,12 +42,12 @@ func watchStatus(ctx context.Context, s *session.Session, wait bool, timeout tim
 type statusView struct {
 	session *session.Session
 	screen  screen
-	last    *fleet.Status
+	last    *status.Status
 	// printed is the last text without a terminal. It shows less than the status has, so it changes less often.
 	printed string
 }
 
-func (v *statusView) show(status *fleet.Status, now time.Time) error {
+func (v *statusView) show(status *status.Status, now time.Time) error {
 	s := v.session
 	changed := !reflect.DeepEqual(v.last, status)
 	v.last = status

@@ -10,6 +10,7 @@ import (
 
 	"github.com/fettle-dev/fettle/internal/plugin/fleet"
 	"github.com/fettle-dev/fettle/internal/plugin/session"
+	"github.com/fettle-dev/fettle/internal/plugin/why"
 )
 
 func newWait(s *session.Session) *cobra.Command {
@@ -99,7 +100,7 @@ func (w *waiter) check(ctx context.Context, s *session.Session, loader *fleet.Lo
 		if !found {
 			return unknownNodeWright(w.name)
 		}
-		w.Subject, w.Done, w.State = "nodewright/"+w.name, r.Done, r.Headline()
+		w.Subject, w.Done, w.State = "nodewright/"+w.name, r.Done, why.Headline(&r)
 		return w.stuck.check(s, &r, o.Now)
 	}
 	o, err := loadNode(ctx, s, loader, "wait", w.name)
@@ -129,7 +130,7 @@ func (t *stuckTimer) check(s *session.Session, r *fleet.Rollout, now time.Time) 
 	case t.since.IsZero():
 		t.since = now
 	case now.Sub(t.since) >= stuckAfter:
-		return session.Exit(session.ExitAttention, fmt.Errorf("%s, and it needs a person; see: %s", r.Headline(), s.Hints().Plugin("why", "nodewright/"+r.Name)))
+		return session.Exit(session.ExitAttention, fmt.Errorf("%s, and it needs a person; see: %s", why.Headline(r), s.Hints().Plugin("why", "nodewright/"+r.Name)))
 	}
 	return nil
 }

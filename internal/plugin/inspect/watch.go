@@ -18,6 +18,7 @@ import (
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/plugin/fleet"
 	"github.com/fettle-dev/fettle/internal/plugin/session"
+	"github.com/fettle-dev/fettle/internal/plugin/why"
 )
 
 // watchRollout follows a rollout. It polls the few small objects, and watches the HostWorks, of which each node has one.
@@ -58,7 +59,7 @@ func watchRollout(ctx context.Context, s *session.Session, name string, timeout 
 		}
 		return r.Done, cmp.Or(view.show(&r, o.Now), stuck.check(s, &r, o.Now))
 	})
-	return session.TimedOut(err, timeout, view.last.Headline(), s.Hints().Plugin("why", "nodewright/"+name))
+	return session.TimedOut(err, timeout, why.Headline(&view.last), s.Hints().Plugin("why", "nodewright/"+name))
 }
 
 func watchHostWorks(ctx context.Context, s *session.Session) (cache.SharedInformer, error) {
@@ -120,5 +121,5 @@ func (v *rolloutView) printChanges(r *fleet.Rollout) {
 		}
 		facts = append(facts, fact)
 	}
-	v.screen.printNew(v.session, slices.Concat(pauseLines(r.FleetPause), facts, blockerLines(r), waitLines(r), []string{r.Headline()}))
+	v.screen.printNew(v.session, slices.Concat(pauseLines(r.FleetPause), facts, blockerLines(r), waitLines(r), []string{why.Headline(r)}))
 }

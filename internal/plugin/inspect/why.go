@@ -10,6 +10,7 @@ import (
 
 	"github.com/fettle-dev/fettle/internal/plugin/fleet"
 	"github.com/fettle-dev/fettle/internal/plugin/session"
+	"github.com/fettle-dev/fettle/internal/plugin/why"
 	"github.com/fettle-dev/fettle/internal/text"
 )
 
@@ -42,29 +43,29 @@ It exits with 0 whenever it can answer.`,
 	}
 }
 
-func explain(ctx context.Context, s *session.Session, t target) (fleet.Explanation, error) {
+func explain(ctx context.Context, s *session.Session, t target) (why.Explanation, error) {
 	loader, err := s.Loader()
 	if err != nil {
-		return fleet.Explanation{}, err
+		return why.Explanation{}, err
 	}
 	if !t.nodeWright {
 		o, err := loadNode(ctx, s, loader, "why", t.name)
 		if err != nil {
-			return fleet.Explanation{}, err
+			return why.Explanation{}, err
 		}
 		loader.LoadFailures(ctx, o, t.name)
 		loader.LoadOtherNodes(ctx, o, t.name)
 		o.NodePods = loader.LoadNodePods(ctx, o, t.name)
 		warn(ctx, s, o)
-		x, _ := o.WhyNode(t.name, s.Hints())
+		x, _ := why.Node(o, t.name, s.Hints())
 		return x, nil
 	}
 	o, err := loader.Load(ctx, rolloutParts|fleet.HostWorks)
 	if err != nil {
-		return fleet.Explanation{}, err
+		return why.Explanation{}, err
 	}
 	loader.LoadDrains(ctx, o, t.name)
-	x, found := o.WhyNodeWright(t.name, s.Hints())
+	x, found := why.NodeWright(o, t.name, s.Hints())
 	if !found {
 		return x, unknownNodeWright(t.name)
 	}
@@ -96,7 +97,7 @@ func printValues(s *session.Session, a fleet.Action) {
 	}
 }
 
-func printExplanation(s *session.Session, x *fleet.Explanation) {
+func printExplanation(s *session.Session, x *why.Explanation) {
 	isShort := x.Short != nil && s.Output != session.Wide
 	if isShort {
 		x = x.Short

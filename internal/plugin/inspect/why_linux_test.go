@@ -8,6 +8,8 @@ import (
 
 	"github.com/fettle-dev/fettle/internal/plugin/fleet"
 	"github.com/fettle-dev/fettle/internal/plugin/session"
+	"github.com/fettle-dev/fettle/internal/plugin/status"
+	"github.com/fettle-dev/fettle/internal/plugin/why"
 	"github.com/fettle-dev/fettle/test/pty"
 )
 
@@ -18,15 +20,15 @@ func TestWhyAndStatusFitTheTerminal(t *testing.T) {
 	command := "kubectl patch maintenance " + node + ` --type=json -p '[{"op":"add","path":"/spec/podNonInterruptLabels","value":{}}]'`
 	draw := func(s *session.Session) {
 		s.Warnf("%s", message)
-		printExplanation(s, &fleet.Explanation{
+		printExplanation(s, &why.Explanation{
 			Summary: "Node " + node + " takes no pods.",
-			Chain: []fleet.Link{
+			Chain: []why.Link{
 				{Kind: "check", Name: "gpu-memory", Reason: "RowRemapFailed", Text: message + "\r\n\tat \x1b[2J" + message},
 				{Kind: "maintenance", Name: node, Text: "when the work is done, run: kubectl uncordon gpu-17"},
 			},
 			Actions: []fleet.Action{{Purpose: message}, {Purpose: "Let the drain evict them", Command: command}},
 		})
-		printStatus(s, &fleet.Status{Problems: []fleet.Problem{{Subject: node, Reason: "RowRemapFailed", Message: message, Command: command}}})
+		printStatus(s, &status.Status{Problems: []status.Problem{{Subject: node, Reason: "RowRemapFailed", Message: message, Command: command}}})
 	}
 	s, piped := newSession()
 	draw(s)

@@ -12,6 +12,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/sets"
 
 	"github.com/fettle-dev/fettle/internal/plugin/fleet"
+	"github.com/fettle-dev/fettle/internal/plugin/history"
 	"github.com/fettle-dev/fettle/internal/plugin/operate"
 	"github.com/fettle-dev/fettle/internal/plugin/session"
 )
@@ -56,7 +57,7 @@ func showFaults(ctx context.Context, s *session.Session, sel *selection, period 
 		return err
 	}
 	node := sel.onlyName()
-	o, err := loader.LoadNamed(ctx, fleet.FaultParts, node)
+	o, err := loader.LoadNamed(ctx, history.FaultParts, node)
 	switch {
 	case err != nil:
 		return err
@@ -69,12 +70,12 @@ func showFaults(ctx context.Context, s *session.Session, sel *selection, period 
 		}
 		o = o.OnNodes(names)
 	}
-	list := o.ListFaults(period.from(o.Now), all)
+	list := history.ListFaults(o, period.from(o.Now), all)
 	return s.Print(list, func() { printFaultList(s, &list) })
 }
 
 // printFaultList prints the summary last, where a long table does not push it off the screen.
-func printFaultList(s *session.Session, l *fleet.FaultList) {
+func printFaultList(s *session.Session, l *history.FaultList) {
 	line := func(format string, args ...any) { s.Paragraph("", session.Plain, "", fmt.Sprintf(format, args...)) }
 	period := fleet.Age(l.From, l.Until)
 	if len(l.Faults) == 0 {
@@ -82,7 +83,7 @@ func printFaultList(s *session.Session, l *fleet.FaultList) {
 	} else {
 		printFaults(s, l.Faults, l.Until)
 		fmt.Fprintln(s.Out)
-		open := slices.DeleteFunc(slices.Clone(l.Faults), func(f *fleet.Fault) bool { return !f.End.IsZero() })
+		open := slices.DeleteFunc(slices.Clone(l.Faults), func(f *history.Fault) bool { return !f.End.IsZero() })
 		line("%s on %s in the last %s; %d open.", fleet.Count(len(l.Faults), "fault"), countNodes(l.Faults), period, len(open))
 	}
 	if len(l.Incidents) > 0 && s.Output != session.Wide {
@@ -99,9 +100,9 @@ func printFaultList(s *session.Session, l *fleet.FaultList) {
 	}
 }
 
-func countNodes(faults []*fleet.Fault) string { return fleet.Count(len(faultyNodes(faults)), "node") }
+func countNodes(faults []*history.Fault) string { return fleet.Count(len(faultyNodes(faults)), "node") }
 
-func faultyNodes(faults []*fleet.Fault) []string {
+func faultyNodes(faults []*history.Fault) []string {
 	nodes := sets.New[string]()
 	for _, f := range faults {
 		nodes.Insert(f.Node)

@@ -8,6 +8,7 @@ import (
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/plugin/fleet"
+	"github.com/fettle-dev/fettle/internal/plugin/history"
 	"github.com/fettle-dev/fettle/internal/plugin/session"
 	"github.com/fettle-dev/fettle/test/pty"
 )
@@ -16,16 +17,16 @@ func TestFaultListIsCompleteOnEveryTerminal(t *testing.T) {
 	t.Setenv("NO_COLOR", "1")
 	now := time.Date(2026, 1, 8, 0, 0, 0, 0, time.UTC)
 	start := now.Add(-5 * time.Hour)
-	rule := func(outcome fleet.RuleOutcome) []fleet.RuleMatch {
-		return []fleet.RuleMatch{{Policy: "default", Rule: "gpu-reboot", Steps: []fettlev1alpha1.StepAction{fettlev1alpha1.StepReboot}, ForSeconds: 600, Outcome: outcome}}
+	rule := func(outcome history.RuleOutcome) []history.RuleMatch {
+		return []history.RuleMatch{{Policy: "default", Rule: "gpu-reboot", Steps: []fettlev1alpha1.StepAction{fettlev1alpha1.StepReboot}, ForSeconds: 600, Outcome: outcome}}
 	}
 	repair := &fleet.Maintenance{Policy: "default", Rule: "gpu-broken", Phase: fettlev1alpha1.MaintenanceQuarantined}
-	list := &fleet.FaultList{From: now.AddDate(0, 0, -7), Until: now, RecordedSince: now.AddDate(0, 0, -3), Omitted: 2, Faults: []*fleet.Fault{
+	list := &history.FaultList{From: now.AddDate(0, 0, -7), Until: now, RecordedSince: now.AddDate(0, 0, -3), Omitted: 2, Faults: []*history.Fault{
 		{Node: "gpu-1", Reason: "XidFatal", Parts: []string{"0000:1b:00.0"}, Start: start, DurationSeconds: 60, UnknownSince: now, Repair: repair, OutOfServiceSeconds: 600},
 		{Node: "gpu-2", Reason: "FanFailed", Parts: []string{"a\t\x1b[2J"}, Start: start, Repeats: 2, Silenced: true},
-		{Node: "gpu-3", Reason: "NVLinkDown", Start: start, Incident: 1, DurationSeconds: 60, End: now, Rules: rule(fleet.RuleNotDue)},
-		{Node: "gpu-4", Reason: "NVLinkDown", Start: start, Incident: 1, DurationSeconds: 900, Rules: rule(fleet.RuleWouldRepair)},
-		{Node: "gpu-5", Reason: "NVLinkDown", Start: start, Incident: 1, DurationSeconds: 900, Rules: rule(fleet.RuleWouldRepair)},
+		{Node: "gpu-3", Reason: "NVLinkDown", Start: start, Incident: 1, DurationSeconds: 60, End: now, Rules: rule(history.RuleNotDue)},
+		{Node: "gpu-4", Reason: "NVLinkDown", Start: start, Incident: 1, DurationSeconds: 900, Rules: rule(history.RuleWouldRepair)},
+		{Node: "gpu-5", Reason: "NVLinkDown", Start: start, Incident: 1, DurationSeconds: 900, Rules: rule(history.RuleWouldRepair)},
 	}}
 	var piped strings.Builder
 	printFaultList(session.New(session.DefaultProgram, strings.NewReader(""), &piped, &piped), list)

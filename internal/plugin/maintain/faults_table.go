@@ -13,17 +13,18 @@ import (
 	"k8s.io/apimachinery/pkg/util/sets"
 
 	"github.com/fettle-dev/fettle/internal/plugin/fleet"
+	"github.com/fettle-dev/fettle/internal/plugin/history"
 	"github.com/fettle-dev/fettle/internal/plugin/session"
 	"github.com/fettle-dev/fettle/internal/text"
 )
 
 // printFaults prints a table of faults. Unless the output is wide, an incident has one row.
-func printFaults(s *session.Session, faults []*fleet.Fault, now time.Time) {
+func printFaults(s *session.Session, faults []*history.Fault, now time.Time) {
 	if s.Output == session.Wide {
 		s.FitColumns(wideFaultTable(faults))
 		return
 	}
-	incidents := map[int][]*fleet.Fault{}
+	incidents := map[int][]*history.Fault{}
 	for _, f := range faults {
 		incidents[f.Incident] = append(incidents[f.Incident], f)
 	}
@@ -33,7 +34,7 @@ func printFaults(s *session.Session, faults []*fleet.Fault, now time.Time) {
 		case f.Incident == 0:
 			table.Add(f.Node, reasonWithRepeats(f), briefParts(f), fleet.Age(f.Start, now), lasted(f), endOf(f), briefWorkloads(f), actionOf(f))
 		case f == members[0]:
-			longest := slices.MaxFunc(members, func(a, b *fleet.Fault) int { return cmp.Compare(a.DurationSeconds, b.DurationSeconds) })
+			longest := slices.MaxFunc(members, func(a, b *history.Fault) int { return cmp.Compare(a.DurationSeconds, b.DurationSeconds) })
 			table.Add(countNodes(members), f.Reason, briefParts(members...), fleet.Age(f.Start, now), lasted(longest), endOfIncident(members),
 				briefWorkloads(members...), actionOfIncident(members))
 		}
@@ -42,7 +43,7 @@ func printFaults(s *session.Session, faults []*fleet.Fault, now time.Time) {
 	s.FitColumns(table)
 }
 
-func wideFaultTable(faults []*fleet.Fault) *session.Columns {
+func wideFaultTable(faults []*history.Fault) *session.Columns {
 	table := session.NewColumns("NODE", "REASON", "PART", "SERIAL", "CHECK", "CLASS", "INCIDENT", "START", "LASTED", "END", "WORKLOAD", "ACTION")
 	for _, f := range faults {
 		incident := ""
@@ -57,7 +58,7 @@ func wideFaultTable(faults []*fleet.Fault) *session.Columns {
 }
 
 // briefWorkloads names the first workload of some faults, and counts the others.
-func briefWorkloads(faults ...*fleet.Fault) string {
+func briefWorkloads(faults ...*history.Fault) string {
 	var all fleet.Workloads
 	for _, f := range faults {
 		all = append(all, f.Workloads...)
@@ -65,7 +66,7 @@ func briefWorkloads(faults ...*fleet.Fault) string {
 	return session.Some(all.Names(), 1)
 }
 
-func reasonWithRepeats(f *fleet.Fault) string {
+func reasonWithRepeats(f *history.Fault) string {
 	if f.Repeats == 0 {
 		return f.Reason
 	}
@@ -73,7 +74,7 @@ func reasonWithRepeats(f *fleet.Fault) string {
 }
 
 // briefParts names the only part of some faults, or counts them.
-func briefParts(faults ...*fleet.Fault) string {
+func briefParts(faults ...*history.Fault) string {
 	parts := sets.New[string]()
 	for _, f := range faults {
 		parts.Insert(f.Parts...)
@@ -85,11 +86,11 @@ func briefParts(faults ...*fleet.Fault) string {
 	return only
 }
 
-func lasted(f *fleet.Fault) string { return humanSeconds(f.DurationSeconds) }
+func lasted(f *history.Fault) string { return humanSeconds(f.DurationSeconds) }
 
 func humanSeconds(n int64) string { return duration.HumanDuration(time.Duration(n) * time.Second) }
 
-func endOf(f *fleet.Fault) string {
+func endOf(f *history.Fault) string {
 	switch {
 	case !f.UnknownSince.IsZero():
 		return "Unknown"
@@ -99,7 +100,7 @@ func endOf(f *fleet.Fault) string {
 	return cmp.Or(string(f.EndedBy), "Ended")
 }
 
-func endOfIncident(members []*fleet.Fault) string {
+func endOfIncident(members []*history.Fault) string {
 	ends := sets.New[string]()
 	open := 0
 	for _, f := range members {
@@ -117,14 +118,14 @@ func endOfIncident(members []*fleet.Fault) string {
 	return "Ended"
 }
 
-func actionOf(f *fleet.Fault) string {
+func actionOf(f *history.Fault) string {
 	actions := strings.Join(actionsOf(f, "no new pods for "+humanSeconds(f.OutOfServiceSeconds)), "; ")
 	return actions + text.Prefixed("; back after a release by ", f.EarlierReleasedBy) + text.Prefixed("; released by ", f.ReleasedBy)
 }
 
 // actionOfIncident lists the most common actions, with the number of nodes unless it applies to all.
-func actionOfIncident(members []*fleet.Fault) string {
-	byAction := map[string][]*fleet.Fault{}
+func actionOfIncident(members []*history.Fault) string {
+	byAction := map[string][]*history.Fault{}
 	for _, f := range members {
 		for _, action := range actionsOf(f, "no new pods") {
 			byAction[action] = append(byAction[action], f)
@@ -147,7 +148,7 @@ func actionOfIncident(members []*fleet.Fault) string {
 }
 
 // actionsOf describes what Fettle did about a fault, or would have done. outage is the text for a node that was out of service.
-func actionsOf(f *fleet.Fault, outage string) (all []string) {
+func actionsOf(f *history.Fault, outage string) (all []string) {
 	if f.Repair != nil {
 		all = append(all, describeRepair(f.Repair))
 	}
@@ -178,14 +179,14 @@ func describeRepair(m *fleet.Maintenance) string {
 	return m.Source() + ": " + strings.Join(append(words, m.State()), ", ")
 }
 
-func describeRule(m fleet.RuleMatch) string {
+func describeRule(m history.RuleMatch) string {
 	name := m.Policy + "/" + m.Rule
 	switch m.Outcome {
-	case fleet.RuleWouldRepair:
+	case history.RuleWouldRepair:
 		return fmt.Sprintf("would %s (%s)", m.Steps[0], name)
-	case fleet.RuleNotDue:
+	case history.RuleNotDue:
 		return fmt.Sprintf("%s applies only after %s", name, humanSeconds(m.ForSeconds))
-	case fleet.RulePaused:
+	case history.RulePaused:
 		return name + " matches, but is paused"
 	}
 	return name + " matches, but no repair is recorded"

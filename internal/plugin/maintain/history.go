@@ -15,6 +15,7 @@ import (
 
 	"github.com/fettle-dev/fettle/internal/decide/parts"
 	"github.com/fettle-dev/fettle/internal/plugin/fleet"
+	"github.com/fettle-dev/fettle/internal/plugin/history"
 	"github.com/fettle-dev/fettle/internal/plugin/session"
 	"github.com/fettle-dev/fettle/internal/text"
 )
@@ -76,7 +77,7 @@ func showHistory(ctx context.Context, s *session.Session, node string, period *s
 	if err != nil {
 		return err
 	}
-	o, err := loader.LoadNamed(ctx, fleet.HistoryParts, node)
+	o, err := loader.LoadNamed(ctx, history.HistoryParts, node)
 	switch {
 	case err != nil:
 		return err
@@ -90,7 +91,7 @@ func showHistory(ctx context.Context, s *session.Session, node string, period *s
 	if err != nil {
 		s.Warnf("the answer is incomplete: %s", s.Explain(ctx, err))
 	}
-	history := o.NodeHistory(node, events, period.from(o.Now))
+	history := history.OfNode(o, node, events, period.from(o.Now))
 	return s.Print(history, func() {
 		printHistory(s, node, history, o.Now)
 		if len(history.Faults) > 0 {
@@ -111,7 +112,7 @@ type historyRow struct {
 	releasedBy string
 }
 
-func printHistory(s *session.Session, node string, history fleet.NodeHistory, now time.Time) {
+func printHistory(s *session.Session, node string, history history.NodeHistory, now time.Time) {
 	var rows []historyRow
 	for i := range history.Maintenances {
 		rows = append(rows, maintenanceRow(s, &history.Maintenances[i], now))
@@ -133,7 +134,7 @@ func printHistory(s *session.Session, node string, history fleet.NodeHistory, no
 	s.FitColumns(table)
 }
 
-func printOutages(s *session.Session, history fleet.NodeHistory, now time.Time) {
+func printOutages(s *session.Session, history history.NodeHistory, now time.Time) {
 	if len(history.Outages) > 0 {
 		table := session.NewColumns("FROM", "UNTIL", "OUT-OF-SERVICE", "CAUSE", "REASON")
 		for _, out := range history.Outages {
@@ -151,7 +152,7 @@ func printOutages(s *session.Session, history fleet.NodeHistory, now time.Time) 
 	}
 }
 
-func printChangedParts(s *session.Session, changes []fleet.ChangedPart, now time.Time) {
+func printChangedParts(s *session.Session, changes []history.ChangedPart, now time.Time) {
 	if len(changes) == 0 {
 		return
 	}
@@ -175,7 +176,7 @@ func maintenanceRow(s *session.Session, m *fleet.Maintenance, now time.Time) his
 	return historyRow{m.Created, []any{m.Name, fleet.Age(m.Created, now), m.Took(now), m.State(), m.Source(), m.RequestedBy, strings.Join(attempts, ", "), reasonOf(s, m), message}, m.ReleasedBy}
 }
 
-func rolloutRow(in *fleet.Interruption, now time.Time) historyRow {
+func rolloutRow(in *history.Interruption, now time.Time) historyRow {
 	took := ""
 	if in.Open || !in.Ended.IsZero() {
 		took = fleet.Age(in.Started, cmp.Or(in.Ended, now))

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/fettle-dev/fettle/internal/plugin/fleet"
+	"github.com/fettle-dev/fettle/internal/plugin/history"
 	"github.com/fettle-dev/fettle/internal/plugin/session"
 )
 
@@ -27,7 +28,7 @@ func TestSince(t *testing.T) {
 func TestOnlyACompleteSumIsATotal(t *testing.T) {
 	for _, complete := range []bool{true, false} {
 		var out strings.Builder
-		printRetrospective(session.New(session.DefaultProgram, strings.NewReader(""), &out, &out), &fleet.Retrospective{Complete: complete, Total: fleet.Tally{Count: 1}})
+		printRetrospective(session.New(session.DefaultProgram, strings.NewReader(""), &out, &out), &history.Retrospective{Complete: complete, Total: history.Tally{Count: 1}})
 		if strings.Contains(out.String(), "total") != complete {
 			t.Errorf("complete=%t: got %s", complete, &out)
 		}
@@ -44,7 +45,7 @@ func TestHistoryShowsHowAndWhenAQuarantineEnded(t *testing.T) {
 		`status: {releaseTime: null, releaseReason: ""}`: "9h Quarantined",
 	} {
 		var out strings.Builder
-		history := fleet.NodeHistory{Maintenances: []fleet.Maintenance{fleet.SummarizeMaintenance(parse("m", quarantined, ended, change))}}
+		history := history.NodeHistory{Maintenances: []fleet.Maintenance{fleet.SummarizeMaintenance(parse("m", quarantined, ended, change))}}
 		printHistory(session.New(session.DefaultProgram, strings.NewReader(""), &out, &out), "a", history, time.Date(2026, 1, 1, 9, 0, 0, 0, time.UTC))
 		if got := strings.Join(strings.Fields(out.String()), " "); !strings.Contains(got, want) {
 			t.Errorf("%s: got %q, want %q", change, got, want)

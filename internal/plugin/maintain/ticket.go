@@ -15,6 +15,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/plugin/fleet"
 	"github.com/fettle-dev/fettle/internal/plugin/operate"
 	"github.com/fettle-dev/fettle/internal/plugin/session"
+	"github.com/fettle-dev/fettle/internal/plugin/tickets"
 )
 
 func newTicket(s *session.Session) *cobra.Command {
@@ -90,7 +91,7 @@ func loadFaults(ctx context.Context, s *session.Session, nodes ...string) (*flee
 	if len(nodes) == 1 {
 		only = nodes[0]
 	}
-	o, err := loader.LoadNamed(ctx, fleet.TicketParts, only)
+	o, err := loader.LoadNamed(ctx, tickets.TicketParts, only)
 	if err != nil {
 		return nil, err
 	}
@@ -109,14 +110,14 @@ func showTicket(ctx context.Context, s *session.Session, node, only string) erro
 	if len(o.Nodes) == 0 && len(o.Maintenances) == 0 {
 		return apierrors.NewNotFound(corev1.Resource("nodes"), node)
 	}
-	ticket := o.Ticket(node, only, s.Hints())
+	ticket := tickets.Of(o, node, only, s.Hints())
 	isListed := only == "" && ticket.WaitsFor != ""
 	if isListed && len(o.Nodes) > 0 && racks.Of(&o.Nodes[0]) != "" {
 		all, err := loadFaults(ctx, s)
 		if err != nil {
 			return err
 		}
-		ticket.Rack = all.RackTicketOf(node, s.Hints())
+		ticket.Rack = tickets.RackTicketOf(all, node, s.Hints())
 	}
 	return s.Print(ticket, func() { printTicket(s, &ticket) })
 }
@@ -126,7 +127,7 @@ func listTickets(ctx context.Context, s *session.Session, sel *selection) error 
 	if err != nil {
 		return err
 	}
-	list := o.Tickets(s.Hints())
+	list := tickets.List(o, s.Hints())
 	if sel.isEmpty() {
 		return s.Print(list, func() { printTickets(s, list) })
 	}
@@ -139,7 +140,7 @@ func listTickets(ctx context.Context, s *session.Session, sel *selection) error 
 }
 
 // printSelectedTickets prints the list of some nodes, and with inFull each ticket.
-func printSelectedTickets(s *session.Session, list fleet.TicketList, inFull bool) {
+func printSelectedTickets(s *session.Session, list tickets.Listing, inFull bool) {
 	switch {
 	case len(list.Tickets) == 0:
 		fmt.Fprintln(s.Out, "No selected node has a ticket.")

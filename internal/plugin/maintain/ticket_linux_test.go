@@ -7,16 +7,17 @@ import (
 
 	"github.com/fettle-dev/fettle/internal/plugin/fleet"
 	"github.com/fettle-dev/fettle/internal/plugin/session"
+	"github.com/fettle-dev/fettle/internal/plugin/tickets"
 	"github.com/fettle-dev/fettle/test/pty"
 )
 
 func TestTicketFitsTheTerminal(t *testing.T) {
 	t.Setenv("NO_COLOR", "1")
 	long := strings.Repeat("check the cable and the switch port; ", 5)
-	ticket := &fleet.Ticket{
+	ticket := &tickets.Ticket{
 		Node: "gpu-17", AutoRelease: true, ReturnCommand: "kubectl fettle release gpu-17",
-		Tasks:         []fleet.Task{{Action: long}},
-		EarlierFaults: []fleet.Incident{{Reason: "InfiniBandFlapping", Maintenance: &fleet.Maintenance{Name: "gpu-17-0123abcd", Note: long}}},
+		Tasks:         []tickets.Task{{Action: long}},
+		EarlierFaults: []tickets.Incident{{Reason: "InfiniBandFlapping", Maintenance: &fleet.Maintenance{Name: "gpu-17-0123abcd", Note: long}}},
 	}
 	var piped strings.Builder
 	printTicket(session.New(session.DefaultProgram, strings.NewReader(""), &piped, &piped), ticket)

@@ -13,11 +13,12 @@ import (
 	"github.com/fettle-dev/fettle/internal/plugin/fleet"
 	"github.com/fettle-dev/fettle/internal/plugin/roles"
 	"github.com/fettle-dev/fettle/internal/plugin/session"
+	"github.com/fettle-dev/fettle/internal/plugin/tickets"
 	"github.com/fettle-dev/fettle/internal/reasons"
 	"github.com/fettle-dev/fettle/internal/text"
 )
 
-func printTickets(s *session.Session, list fleet.TicketList) {
+func printTickets(s *session.Session, list tickets.Listing) {
 	if len(list.Tickets) == 0 {
 		fmt.Fprintln(s.Out, "No node has a ticket.")
 		return
@@ -26,7 +27,7 @@ func printTickets(s *session.Session, list fleet.TicketList) {
 	fmt.Fprintf(s.Out, "\nTo print a ticket, run: %s\n", s.Hints().Plugin("ticket", list.Tickets[0].Node))
 }
 
-func printTicketTable(s *session.Session, list fleet.TicketList) {
+func printTicketTable(s *session.Session, list tickets.Listing) {
 	table := session.NewColumns(wide(s, []string{"NODE", "AGE", "WAITS FOR", "SAFE TO SWITCH OFF", "FAULT", "PART"}, "SYSTEM SERIAL", "PROVIDER ID")...)
 	for i := range list.Tickets {
 		t := &list.Tickets[i]
@@ -37,7 +38,7 @@ func printTicketTable(s *session.Session, list fleet.TicketList) {
 		}
 		faults, faulty := t.OpenWork()
 		table.Add(t.Node, fleet.Age(t.WaitsSince(), t.Time), t.WaitsFor, t.SafeToSwitchOff.Word(), commaList(faults...),
-			session.Some(faulty, fleet.MaxListedParts), t.System.Serial, t.ProviderID)
+			session.Some(faulty, tickets.MaxListedParts), t.System.Serial, t.ProviderID)
 	}
 	s.PrintColumns(table)
 	if open := list.OpenNodes(); len(open) > 0 {
@@ -61,7 +62,7 @@ func utc(t time.Time) string {
 // ticketPrinter prints a ticket as text to paste.
 type ticketPrinter struct {
 	s *session.Session
-	*fleet.Ticket
+	*tickets.Ticket
 	// These have what is already printed, so that nothing appears twice.
 	subjects map[string]bool
 	devices  map[fettlev1alpha1.Part]bool
@@ -87,7 +88,7 @@ func (p ticketPrinter) field(label, value string) {
 	}
 }
 
-func printTicket(s *session.Session, t *fleet.Ticket) {
+func printTicket(s *session.Session, t *tickets.Ticket) {
 	p := ticketPrinter{s, t, map[string]bool{}, map[fettlev1alpha1.Part]bool{}, map[string]bool{}}
 	if t.Rack != nil {
 		p.printRack(t.Rack)
@@ -139,7 +140,7 @@ func (p ticketPrinter) printHost() {
 	p.field("Printed", utc(p.Time))
 }
 
-func (p ticketPrinter) printFault(in *fleet.Incident) {
+func (p ticketPrinter) printFault(in *tickets.Incident) {
 	p.heading("Fault: " + in.Reason)
 	p.field("Began", utc(in.Since))
 	for i := range in.Checks {
@@ -168,7 +169,7 @@ func (p ticketPrinter) printParts(subjects []string, devices []fettlev1alpha1.Pa
 	for _, subject := range subjects {
 		if isNew(p.subjects, subject) {
 			p.field("Part", subject)
-			for _, d := range fleet.PartsNamed(devices, subject) {
+			for _, d := range tickets.PartsNamed(devices, subject) {
 				p.printDevice(d, subject)
 			}
 		}
@@ -197,7 +198,7 @@ func (p ticketPrinter) printDevice(d fettlev1alpha1.Part, subject string) {
 }
 
 // printCheck prints a check, without the reason and the time of the fault under which it appears.
-func (p ticketPrinter) printCheck(label string, c *fettlev1alpha1.HostCheck, under *fleet.Incident) {
+func (p ticketPrinter) printCheck(label string, c *fettlev1alpha1.HostCheck, under *tickets.Incident) {
 	words := []string{c.Check, c.Status}
 	if c.Reason != under.Reason {
 		words[0] += " reports " + c.Reason
@@ -212,7 +213,7 @@ func (p ticketPrinter) printCheck(label string, c *fettlev1alpha1.HostCheck, und
 			p.field("  Kernel log", line)
 		}
 	}
-	p.printParts(c.Subjects, fleet.PartsNamed(under.Parts, c.Subjects...))
+	p.printParts(c.Subjects, tickets.PartsNamed(under.Parts, c.Subjects...))
 }
 
 func (p ticketPrinter) printWork(m *fleet.Maintenance) {
@@ -229,12 +230,12 @@ func (p ticketPrinter) printWork(m *fleet.Maintenance) {
 	}
 	p.field("  Note", m.Note)
 	p.field("  Ended", utc(m.Released))
-	attempts := m.Tried()
+	attempts := tickets.Tried(m)
 	if len(attempts) == 0 {
 		p.field("Tried", "no step in this Maintenance")
 	}
 	for i := range attempts {
-		p.field("Tried", fleet.DescribeAttempt(&attempts[i]))
+		p.field("Tried", tickets.DescribeAttempt(&attempts[i]))
 	}
 	for _, a := range m.Attempts {
 		if !fleet.AttemptStarted(&a) {
@@ -255,12 +256,12 @@ func (p ticketPrinter) printWork(m *fleet.Maintenance) {
 		return a.Message == m.Recheck.Message && a.Result == m.Recheck.Result
 	}
 	if m.Recheck != nil && (m.FailedReleases > 0 || !slices.ContainsFunc(attempts, repeats)) {
-		p.field("Last verification", fleet.DescribeAttempt(m.Recheck))
+		p.field("Last verification", tickets.DescribeAttempt(m.Recheck))
 	}
 }
 
 // printCurrent prints what has changed since the faults were saved.
-func (p ticketPrinter) printCurrent(r *fleet.Report) {
+func (p ticketPrinter) printCurrent(r *tickets.Report) {
 	var shown []fettlev1alpha1.HostCheck
 	for i := range p.Faults {
 		shown = slices.Concat(shown, p.Faults[i].Checks, p.Faults[i].OtherChecks)
@@ -282,7 +283,7 @@ func (p ticketPrinter) printCurrent(r *fleet.Report) {
 		if slices.ContainsFunc(shown, same) {
 			unchanged = append(unchanged, c.Check)
 		} else {
-			p.printCheck("Check", &c, &fleet.Incident{Parts: r.Parts})
+			p.printCheck("Check", &c, &tickets.Incident{Parts: r.Parts})
 		}
 	}
 	p.field("Still failing", commaList(unchanged...))
@@ -307,7 +308,7 @@ func (p ticketPrinter) printEarlier() {
 	p.s.FitColumns(table)
 }
 
-func (p ticketPrinter) printSteps(steps []fleet.NextStep) {
+func (p ticketPrinter) printSteps(steps []tickets.NextStep) {
 	for _, step := range steps {
 		p.heading(step.Purpose)
 		for _, line := range step.Commands {

@@ -3,12 +3,12 @@ package maintain
 import (
 	"fmt"
 
-	"github.com/fettle-dev/fettle/internal/plugin/fleet"
 	"github.com/fettle-dev/fettle/internal/plugin/session"
+	"github.com/fettle-dev/fettle/internal/plugin/tickets"
 )
 
 // printRack prints the part of a ticket that is the same for all of its nodes.
-func (p ticketPrinter) printRack(r *fleet.RackTicket) {
+func (p ticketPrinter) printRack(r *tickets.RackTicket) {
 	table := session.NewColumns("NODE", "CHASSIS", "TRAY", "SLOT", "SAFE TO SWITCH OFF", "FAULT")
 	table.Indent = "  "
 	for i := range r.Nodes {

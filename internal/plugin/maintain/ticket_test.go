@@ -7,7 +7,9 @@ import (
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/plugin/fleet"
+	"github.com/fettle-dev/fettle/internal/plugin/history"
 	"github.com/fettle-dev/fettle/internal/plugin/session"
+	"github.com/fettle-dev/fettle/internal/plugin/tickets"
 )
 
 func TestTextOfANodeStaysInItsField(t *testing.T) {
@@ -15,10 +17,10 @@ func TestTextOfANodeStaysInItsField(t *testing.T) {
   faults: [{reason: *text, message: *text, subjects: [*text], kernelLog: [*text]}], faultyParts: [{serial: *text, address: *text}]}}`)
 	var out strings.Builder
 	s := session.New(session.DefaultProgram, strings.NewReader(""), &out, &out)
-	list := (&fleet.Objects{Maintenances: []fettlev1alpha1.Maintenance{*m}}).Tickets(s.Hints())
+	list := tickets.List((&fleet.Objects{Maintenances: []fettlev1alpha1.Maintenance{*m}}), s.Hints())
 	printTickets(s, list)
 	member := list.Tickets[0]
-	list.Tickets[0].Rack = &fleet.RackTicket{Name: member.System.Serial, Reasons: []string{member.System.Serial}, Nodes: []fleet.Ticket{member}}
+	list.Tickets[0].Rack = &tickets.RackTicket{Name: member.System.Serial, Reasons: []string{member.System.Serial}, Nodes: []tickets.Ticket{member}}
 	printTickets(s, list)
 	printTicket(s, &list.Tickets[0])
 	if got := out.String(); strings.Contains(got, "\x1b") || strings.Contains(got, "\nforged") || !strings.Contains(got, " forged") {
@@ -31,7 +33,7 @@ func TestTicketSeparatesWhatWasDoneFromWhatRemains(t *testing.T) {
   evidence: {faults: [{reason: GPULost}], faultyParts: [{kind: GPU, serial: OLD}]}}`)
 	var out strings.Builder
 	s := session.New(session.DefaultProgram, strings.NewReader(""), &out, &out)
-	list := (&fleet.Objects{Maintenances: []fettlev1alpha1.Maintenance{*m}}).Tickets(s.Hints())
+	list := tickets.List((&fleet.Objects{Maintenances: []fettlev1alpha1.Maintenance{*m}}), s.Hints())
 	printTickets(s, list)
 	if got := out.String(); strings.Contains(got, "OLD") || !strings.Contains(got, "GPULost (part replaced)") {
 		t.Errorf("the list is %s", got)
@@ -49,7 +51,7 @@ func TestTicketLeadsWithTheActionAndRepeatsNothing(t *testing.T) {
     faultyParts: [{kind: RDMACard, name: mlx5_2, address: "0000:82:00.0", serial: CARD-1}]}}}`)
 	var out strings.Builder
 	s := session.New(session.DefaultProgram, strings.NewReader(""), &out, &out)
-	ticket := (&fleet.Objects{Maintenances: []fettlev1alpha1.Maintenance{*m}}).Ticket(m.Spec.NodeName, "", s.Hints())
+	ticket := tickets.Of((&fleet.Objects{Maintenances: []fettlev1alpha1.Maintenance{*m}}), m.Spec.NodeName, "", s.Hints())
 	printTicket(s, &ticket)
 	got := strings.Join(strings.Fields(out.String()), " ")
 	if !strings.HasPrefix(got, "Node "+ticket.Node+" Action: check the port's cable, transceiver and switch port Part: mlx5_2/1 Device: RDMA card") {
@@ -65,16 +67,16 @@ func TestTicketLeadsWithTheActionAndRepeatsNothing(t *testing.T) {
 func TestWorkloadsArePrintedOnceAndAsText(t *testing.T) {
 	job := fettlev1alpha1.Workload{Kind: "Job", Namespace: "team", Name: "train\x1b[2J\nforged"}
 	workloads := fleet.Workloads{{Workload: job, Reason: "XidFatal"}, {Workload: job, Reason: "GPULost"}}
-	incidents := []fleet.Incident{{Workloads: workloads}}
-	together := &fleet.Fault{Workloads: workloads, Incident: 1}
+	incidents := []tickets.Incident{{Workloads: workloads}}
+	together := &history.Fault{Workloads: workloads, Incident: 1}
 	for name, show := range map[string]func(*session.Session){
-		"ticket":        func(s *session.Session) { printTicket(s, &fleet.Ticket{Faults: incidents}) },
-		"earlier fault": func(s *session.Session) { printTicket(s, &fleet.Ticket{EarlierFaults: incidents}) },
-		"faults":        func(s *session.Session) { printFaults(s, []*fleet.Fault{{}, {Workloads: workloads}}, time.Time{}) },
+		"ticket":        func(s *session.Session) { printTicket(s, &tickets.Ticket{Faults: incidents}) },
+		"earlier fault": func(s *session.Session) { printTicket(s, &tickets.Ticket{EarlierFaults: incidents}) },
+		"faults":        func(s *session.Session) { printFaults(s, []*history.Fault{{}, {Workloads: workloads}}, time.Time{}) },
 		"incident": func(s *session.Session) {
-			printFaults(s, []*fleet.Fault{{Incident: 1}, together, together}, time.Time{})
+			printFaults(s, []*history.Fault{{Incident: 1}, together, together}, time.Time{})
 		},
-		"wide": func(s *session.Session) { s.FitColumns(wideFaultTable([]*fleet.Fault{together})) },
+		"wide": func(s *session.Session) { s.FitColumns(wideFaultTable([]*history.Fault{together})) },
 	} {
 		var out strings.Builder
 		show(session.New(session.DefaultProgram, strings.NewReader(""), &out, &out))

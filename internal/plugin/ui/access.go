@@ -10,7 +10,7 @@ import (
 
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/decide/nodemeta"
-	"github.com/fettle-dev/fettle/internal/plugin/fleet"
+	"github.com/fettle-dev/fettle/internal/plugin/why"
 )
 
 // topic is what the page omits if the user may not read one of its kinds. The page shows these words, and assets/main.js tests for them.
@@ -58,8 +58,8 @@ var evidentLinks = []string{
 }
 
 // evident returns the part of an explanation that holds although causes are hidden.
-func evident(why fleet.Explanation) fleet.Explanation {
-	why.Actions = nil
-	why.Chain = slices.DeleteFunc(why.Chain, func(l fleet.Link) bool { return !slices.Contains(evidentLinks, l.Kind) })
-	return why
+func evident(x why.Explanation) why.Explanation {
+	x.Actions = nil
+	x.Chain = slices.DeleteFunc(x.Chain, func(l why.Link) bool { return !slices.Contains(evidentLinks, l.Kind) })
+	return x
 }

@@ -12,6 +12,7 @@ import (
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/plugin/fleet"
+	"github.com/fettle-dev/fettle/internal/plugin/why"
 )
 
 const (
@@ -26,7 +27,7 @@ type details struct {
 	Name string `json:"name"`
 	// Node is nil if the node does not exist.
 	Node        *fleet.Node                `json:"node,omitempty"`
-	Explanation fleet.Explanation          `json:"explanation"`
+	Explanation why.Explanation            `json:"explanation"`
 	Health      *fettlev1alpha1.HostHealth `json:"health,omitempty"`
 	Conditions  []corev1.NodeCondition     `json:"conditions,omitempty"`
 	Timeline    []entry                    `json:"timeline,omitempty"`
@@ -37,7 +38,7 @@ type details struct {
 	Limited bool `json:"limited,omitempty"`
 	Links   bool `json:"links,omitempty"`
 
-	Brief             fleet.Brief                `json:"brief"`
+	Brief             why.Brief                  `json:"brief"`
 	FailingConditions []corev1.NodeConditionType `json:"failingConditions,omitempty"`
 }
 
@@ -55,21 +56,21 @@ func (s *snapshot) details(name string, own nodeObjects) details {
 	o := *s.objects
 	o.AgentPods = own.agentPods
 	o.NodePods = own.nodePods
-	why, found := o.WhyNode(name, s.hints)
+	explanation, found := why.Node(&o, name, s.hints)
 	if !found {
 		return details{Name: name}
 	}
 	if s.omitted.hidesCauses() {
-		why = evident(why)
+		explanation = evident(explanation)
 	}
 	node := find(o.Nodes, func(n *corev1.Node) bool { return n.Name == name })
 	host := find(o.Hosts, func(h *fettlev1alpha1.Host) bool { return h.Name == name && h.Spec.NodeUID == node.UID })
 	work := find(o.HostWorks, func(w *fettlev1alpha1.HostWork) bool { return w.Name == name && w.Spec.NodeUID == node.UID })
 	summary := o.SummarizeNode(node, host)
 	return details{
-		Name: name, Node: &summary, Explanation: why, Health: host.Status.Health, Conditions: node.Status.Conditions,
+		Name: name, Node: &summary, Explanation: explanation, Health: host.Status.Health, Conditions: node.Status.Conditions,
 		Timeline: timeline(node, host, work, o.HistoryOf(name), own.events), EventsError: own.eventsError,
-		Brief: o.Brief(&summary, &why), FailingConditions: o.FailingConditions(node),
+		Brief: why.BriefOf(&o, &summary, &explanation), FailingConditions: why.FailingConditions(&o, node),
 		Silenced: silencedOn(&summary), Limited: s.omitted.hidesCauses(), Links: !s.omitted.has(topicRepairs),
 	}
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/decide/breaker"
 	"github.com/fettle-dev/fettle/internal/decide/capacity"
 	"github.com/fettle-dev/fettle/internal/plugin/fleet"
+	"github.com/fettle-dev/fettle/internal/plugin/status"
 )
 
 // figure is a headline number.
@@ -33,7 +34,7 @@ func format(layout string, args ...any) string {
 }
 
 // figures returns those that the user's permissions make true.
-func (s *snapshot) figures(status *fleet.Status, tickets int) []figure {
+func (s *snapshot) figures(status *status.Status, tickets int) []figure {
 	first := headline(status)
 	if s.omitted.hidesCauses() {
 		first = figure{Label: "Tickets", Value: format("%d", tickets), Detail: "for nodes or whole racks"}
@@ -56,7 +57,7 @@ func (s *snapshot) figures(status *fleet.Status, tickets int) []figure {
 	return shown
 }
 
-func nodeFigures(s *fleet.Status, all []corev1.Node) (pods, budget, agents figure) {
+func nodeFigures(s *status.Status, all []corev1.Node) (pods, budget, agents figure) {
 	nodes := s.Nodes
 	pods = figure{Label: "Nodes that take pods", Value: format("%d of %d", nodes.TakePods, nodes.Total), Detail: "none is out of service"}
 	if out := nodes.Total - nodes.TakePods; out > 0 {
@@ -104,7 +105,7 @@ func explainOutOfService(out int, all []corev1.Node) string {
 }
 
 // headline names the most important thing about the fleet.
-func headline(s *fleet.Status) figure {
+func headline(s *status.Status) figure {
 	state := func(mark fleet.Verdict, value, detail string) figure {
 		return figure{Label: "Fleet", Value: value, Detail: detail, Mark: mark}
 	}

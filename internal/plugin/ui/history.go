@@ -12,6 +12,8 @@ import (
 	"github.com/fettle-dev/fettle/internal/decide/capacity"
 	"github.com/fettle-dev/fettle/internal/decide/parts"
 	"github.com/fettle-dev/fettle/internal/plugin/fleet"
+	"github.com/fettle-dev/fettle/internal/plugin/history"
+	"github.com/fettle-dev/fettle/internal/plugin/tickets"
 	"github.com/fettle-dev/fettle/internal/text"
 )
 
@@ -22,8 +24,8 @@ const (
 	maxBars     = 200
 )
 
-// history is the message of the history's stream. assets/history.js draws it. All its numbers are those of fleet.Retrospective.
-type history struct {
+// historyView is the message of the history's stream. assets/history.js draws it. All its numbers are those of fleet.Retrospective.
+type historyView struct {
 	// From is the start of the period. It is only exact to the minute, so that the message does not change every second.
 	From          time.Time `json:"from"`
 	RecordedSince time.Time `json:"recordedSince,omitzero"`
@@ -46,7 +48,7 @@ type amount struct {
 	Hours   string `json:"hours"`
 }
 
-func amountOf(seconds int64) amount { return amount{seconds, fleet.Hours(seconds)} }
+func amountOf(seconds int64) amount { return amount{seconds, history.Hours(seconds)} }
 
 type day struct {
 	Date   string                    `json:"date"`
@@ -70,14 +72,14 @@ type rank struct {
 }
 
 // history returns the last days of the fleet, or of one node if the name is not empty.
-func (s *snapshot) history(days int, node string) history {
+func (s *snapshot) history(days int, node string) historyView {
 	o := s.objects
 	if node != "" {
 		o = onlyNode(o, node)
 	}
 	from := o.Now.Add(-time.Duration(days) * 24 * time.Hour)
-	r := o.Retrospective(from)
-	view := history{
+	r := history.OfFleet(o, from)
+	view := historyView{
 		From: r.From.Truncate(time.Minute), RecordedSince: r.RecordedSince.Truncate(time.Minute), Unit: "GPU hours",
 		Affected: r.Total.OutOfServiceNodes, Offenders: len(r.RepeatOffenders), Days: []day{},
 	}
@@ -103,22 +105,22 @@ func (s *snapshot) history(days int, node string) history {
 		view.Days = append(view.Days, dayOf(d, inNodeHours))
 	}
 	view.Tables = map[string]ranking{"parts": rankParts(r.Parts), "models": rankParts(r.PartModels)}
-	for name, tallies := range map[string][]fleet.Tally{"causes": r.Activities, "nodes": r.FaultyNodes, "faults": r.Faults, "rollouts": r.BadRollouts} {
-		view.Tables[name] = rankAll(tallies, func(t *fleet.Tally) rank {
+	for name, tallies := range map[string][]history.Tally{"causes": r.Activities, "nodes": r.FaultyNodes, "faults": r.Faults, "rollouts": r.BadRollouts} {
+		view.Tables[name] = rankAll(tallies, func(t *history.Tally) rank {
 			return rank{Name: t.Name, Count: t.Count, Lost: lostBy(t, inNodeHours), Last: t.Last}.with(t.Nodes, t.Reasons)
 		})
 	}
 	return view
 }
 
-func lostBy(t *fleet.Tally, inNodeHours bool) amount {
+func lostBy(t *history.Tally, inNodeHours bool) amount {
 	if inNodeHours {
 		return amountOf(t.OutOfServiceSeconds)
 	}
 	return amountOf(t.GPUSeconds)
 }
 
-func dayOf(d fleet.Day, inNodeHours bool) day {
+func dayOf(d history.Day, inNodeHours bool) day {
 	lost := d.GPUSeconds
 	if inNodeHours {
 		lost = d.OutOfServiceSeconds
@@ -142,8 +144,8 @@ func rankAll[T any](all []T, rankOf func(*T) rank) ranking {
 	return view
 }
 
-func rankParts(all []fleet.PartTally) ranking {
-	return rankAll(all, func(t *fleet.PartTally) rank {
+func rankParts(all []history.PartTally) ranking {
+	return rankAll(all, func(t *history.PartTally) rank {
 		return rank{Name: t.Name, Count: t.Count, Last: t.Last}.with(t.Nodes, t.Reasons)
 	})
 }
@@ -197,7 +199,7 @@ type bar struct {
 }
 
 func timelineOf(o *fleet.Objects, node string, from time.Time) *nodeTimeline {
-	h := o.NodeHistory(node, nil, from)
+	h := history.OfNode(o, node, nil, from)
 	bars := []bar{}
 	for _, f := range h.Faults {
 		bars = append(bars, faultBar(f))
@@ -216,7 +218,7 @@ func timelineOf(o *fleet.Objects, node string, from time.Time) *nodeTimeline {
 	return &nodeTimeline{Node: node, Found: len(o.Nodes)+len(o.Maintenances) > 0, Bars: bars[earlier:], Earlier: earlier}
 }
 
-func faultBar(f *fleet.Fault) bar {
+func faultBar(f *history.Fault) bar {
 	words := []string{strings.Join(f.Parts, ", "), text.Prefixed("serial ", strings.Join(f.Serials, ", ")), text.Prefixed("ended: ", string(f.EndedBy))}
 	words = append(words, text.Prefixed("released by ", f.ReleasedBy))
 	if f.Repeats > 0 {
@@ -236,7 +238,7 @@ func maintenanceBar(m *fleet.Maintenance) bar {
 		b.Title = "Request" + text.Prefixed(" by ", m.RequestedBy)
 		words = append(words, m.Reason)
 	}
-	for _, a := range m.Tried() {
+	for _, a := range tickets.Tried(m) {
 		words = append(words, string(a.Action)+": "+fleet.AttemptState(&a))
 	}
 	b.Title += ": " + m.State()

@@ -6,6 +6,9 @@ import (
 
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/plugin/fleet"
+	"github.com/fettle-dev/fettle/internal/plugin/status"
+	"github.com/fettle-dev/fettle/internal/plugin/tickets"
+	"github.com/fettle-dev/fettle/internal/plugin/why"
 )
 
 // The page shows this many problems, and this many admitted nodes of each rollout.
@@ -34,10 +37,10 @@ func newSnapshot(o *fleet.Objects, hints fleet.Hints, stale string, omitted ...t
 
 func (s *snapshot) summarize(stale string) overview {
 	o := s.objects
-	status := o.Status(s.hints)
+	status := status.Of(o, s.hints)
 	view := overview{
 		Stale: stale, Pause: status.Pause, Group: defaultGroup(o), Labels: groupingLabels(o.Nodes), Repairs: s.repairs(&status),
-		Omitted: s.omitted, Limited: s.omitted.hidesCauses(), Tickets: o.CountTickets(),
+		Omitted: s.omitted, Limited: s.omitted.hidesCauses(), Tickets: tickets.Count(o),
 	}
 	view.Figures = s.figures(&status, view.Tickets)
 	if !o.NodesUnread {
@@ -68,28 +71,28 @@ type overview struct {
 	OldestTickets []ticketRow `json:"oldestTickets,omitempty"`
 	Tickets       int         `json:"tickets"`
 	// Group is the label that groups the cells. Labels are the choices.
-	Group        string          `json:"group"`
-	Labels       []string        `json:"labels"`
-	Figures      []figure        `json:"figures"`
-	Problems     []problem       `json:"problems,omitempty"`
-	MoreProblems int             `json:"moreProblems,omitempty"`
-	Expected     []fleet.Problem `json:"expected,omitempty"`
-	Warnings     []fleet.Problem `json:"warnings,omitempty"`
-	Silences     []silence       `json:"silences,omitempty"`
-	MoreSilences int             `json:"moreSilences,omitempty"`
-	Rollouts     []rollout       `json:"rollouts,omitempty"`
-	Repairs      repairs         `json:"repairs,omitzero"`
+	Group        string           `json:"group"`
+	Labels       []string         `json:"labels"`
+	Figures      []figure         `json:"figures"`
+	Problems     []problem        `json:"problems,omitempty"`
+	MoreProblems int              `json:"moreProblems,omitempty"`
+	Expected     []status.Problem `json:"expected,omitempty"`
+	Warnings     []status.Problem `json:"warnings,omitempty"`
+	Silences     []silence        `json:"silences,omitempty"`
+	MoreSilences int              `json:"moreSilences,omitempty"`
+	Rollouts     []rollout        `json:"rollouts,omitempty"`
+	Repairs      repairs          `json:"repairs,omitzero"`
 }
 
 // problem links a problem of nodes to the heat map.
 type problem struct {
-	fleet.Problem
+	status.Problem
 	Verdict fleet.Verdict `json:"verdict,omitempty"`
 	// Node is set if only one node has the problem.
 	Node string `json:"node,omitempty"`
 }
 
-func (s *snapshot) problems(all []fleet.Problem) (problems []problem) {
+func (s *snapshot) problems(all []status.Problem) (problems []problem) {
 	causes := map[string]fleet.Cause{} // by their first node
 	for _, c := range fleet.GroupByReason(s.nodes()) {
 		causes[c.Nodes[0]] = c
@@ -126,7 +129,7 @@ func (s *snapshot) rollouts(all []fleet.Rollout) []rollout {
 			done = append(done, view)
 			continue
 		}
-		why, _ := s.objects.WhyNodeWright(r.Name, s.hints)
+		why, _ := why.NodeWright(s.objects, r.Name, s.hints)
 		follow := s.hints.Plugin("rollout", "status", r.Name, "--watch") // the page does that already
 		view.Actions = slices.DeleteFunc(why.Actions, func(a fleet.Action) bool { return a.Command == follow })
 		if r.Status == nodewrightv1alpha1.StatusInProgress {

@@ -9,6 +9,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/decide/maintenance"
 	"github.com/fettle-dev/fettle/internal/decide/parts"
 	"github.com/fettle-dev/fettle/internal/plugin/fleet"
+	"github.com/fettle-dev/fettle/internal/plugin/tickets"
 	"github.com/fettle-dev/fettle/internal/reasons"
 	"github.com/fettle-dev/fettle/internal/text"
 )
@@ -43,7 +44,7 @@ func (s *snapshot) listTickets() ticketList {
 	for i := range s.objects.Nodes {
 		places[s.objects.Nodes[i].Name] = s.objects.Nodes[i].Labels[label]
 	}
-	all := s.objects.Tickets(s.hints).Tickets
+	all := tickets.List(s.objects, s.hints).Tickets
 	for i := range all {
 		row := rowOf(&all[i])
 		row.Place = places[row.Node]
@@ -53,7 +54,7 @@ func (s *snapshot) listTickets() ticketList {
 			row.Faults = r.Reasons
 			row.Parts = ""
 			row.Action = r.Action
-			row.Open = slices.ContainsFunc(r.Nodes, func(t fleet.Ticket) bool { return t.Open })
+			row.Open = slices.ContainsFunc(r.Nodes, func(t tickets.Ticket) bool { return t.Open })
 			for j := range r.Nodes {
 				if name := r.Nodes[j].Node; name != row.Node {
 					row.Others = append(row.Others, name)
@@ -65,11 +66,11 @@ func (s *snapshot) listTickets() ticketList {
 	return list
 }
 
-func rowOf(t *fleet.Ticket) ticketRow {
+func rowOf(t *tickets.Ticket) ticketRow {
 	faults, faulty := t.OpenWork()
 	row := ticketRow{
 		Node: t.Node, Since: t.WaitsSince(), WaitsFor: t.WaitsFor, Safe: t.SafeToSwitchOff.Word(), Open: t.Open,
-		Faults: append([]string{}, faults...), Parts: text.Some(faulty, fleet.MaxListedParts), Action: t.NoTask(),
+		Faults: append([]string{}, faults...), Parts: text.Some(faulty, tickets.MaxListedParts), Action: t.NoTask(),
 	}
 	if len(t.Tasks) > 0 {
 		row.Action = t.Tasks[0].Action
@@ -97,25 +98,25 @@ type sheet struct {
 	SafeDetail string   `json:"safeDetail,omitempty"`
 	Warnings   []string `json:"warnings,omitempty"`
 
-	Rack        *rackSheet           `json:"rack,omitempty"`
-	Tasks       []task               `json:"tasks,omitempty"`
-	NoTask      string               `json:"noTask,omitempty"`
-	Host        []fleet.Fact         `json:"host,omitempty"`
-	Slots       []slot               `json:"slots,omitempty"`
-	SlotsNote   string               `json:"slotsNote,omitempty"`
-	Faults      []sheetFault         `json:"faults,omitempty"`
-	Earlier     []fleet.EarlierFault `json:"earlier,omitempty"`
-	MoreEarlier int                  `json:"moreEarlier,omitempty"`
-	Steps       []fleet.NextStep     `json:"steps,omitempty"`
+	Rack        *rackSheet             `json:"rack,omitempty"`
+	Tasks       []task                 `json:"tasks,omitempty"`
+	NoTask      string                 `json:"noTask,omitempty"`
+	Host        []fleet.Fact           `json:"host,omitempty"`
+	Slots       []slot                 `json:"slots,omitempty"`
+	SlotsNote   string                 `json:"slotsNote,omitempty"`
+	Faults      []sheetFault           `json:"faults,omitempty"`
+	Earlier     []tickets.EarlierFault `json:"earlier,omitempty"`
+	MoreEarlier int                    `json:"moreEarlier,omitempty"`
+	Steps       []tickets.NextStep     `json:"steps,omitempty"`
 	// Command prints all that the sheet leaves out.
 	Command string `json:"command,omitempty"`
 }
 
 type rackSheet struct {
-	Name  string           `json:"name"`
-	Facts []fleet.Fact     `json:"facts"`
-	Nodes []ticketRow      `json:"nodes"`
-	Steps []fleet.NextStep `json:"steps,omitempty"`
+	Name  string             `json:"name"`
+	Facts []fleet.Fact       `json:"facts"`
+	Nodes []ticketRow        `json:"nodes"`
+	Steps []tickets.NextStep `json:"steps,omitempty"`
 }
 
 type task struct {
@@ -127,7 +128,7 @@ type task struct {
 }
 
 type slot struct {
-	fleet.Slot
+	tickets.Slot
 	Noun string `json:"noun"`
 }
 
@@ -140,7 +141,7 @@ type sheetFault struct {
 
 func (s *snapshot) sheet(node string) sheet {
 	o := s.objects
-	t := o.Ticket(node, "", s.hints)
+	t := tickets.Of(o, node, "", s.hints)
 	// Without the Nodes, only a quarantine shows what is left to do.
 	if t.WaitsFor == "" && (o.NodesUnread || t.Current == nil && len(t.Faults) == 0) {
 		return sheet{Node: node}
@@ -158,7 +159,7 @@ func (s *snapshot) sheet(node string) sheet {
 		view.addPlace(label, find(o.Nodes, func(n *corev1.Node) bool { return n.Name == node }).Labels[label])
 	}
 	if t.WaitsFor != "" {
-		view.addRack(o.RackTicketOf(node, s.hints))
+		view.addRack(tickets.RackTicketOf(o, node, s.hints))
 	}
 	view.addSlots(o, &t)
 	for i := range t.Tasks {
@@ -180,7 +181,7 @@ func (view *sheet) addPlace(label, value string) {
 	}
 }
 
-func (view *sheet) addRack(r *fleet.RackTicket) {
+func (view *sheet) addRack(r *tickets.RackTicket) {
 	if r == nil {
 		return
 	}
@@ -192,8 +193,8 @@ func (view *sheet) addRack(r *fleet.RackTicket) {
 	}
 }
 
-func (view *sheet) addSlots(o *fleet.Objects, t *fleet.Ticket) {
-	slots, complete := o.Slots(t)
+func (view *sheet) addSlots(o *fleet.Objects, t *tickets.Ticket) {
+	slots, complete := tickets.Slots(o, t)
 	for _, one := range slots {
 		view.Slots = append(view.Slots, slot{one, parts.Noun(one.Kind)})
 	}
@@ -212,14 +213,14 @@ func (view *sheet) addSlots(o *fleet.Objects, t *fleet.Ticket) {
 	view.SlotsNote = text.Join(" ", notes...)
 }
 
-func taskOf(t *fleet.Task) task {
+func taskOf(t *tickets.Task) task {
 	view := task{Action: t.Action, Reason: t.Reason, Diagnosis: t.Diagnosis}
 	for _, p := range t.Parts {
 		view.Parts = append(view.Parts, fleet.Fact{Label: parts.Place(p), Text: text.Join(", ",
 			text.Prefixed("serial ", p.Serial), p.Model, text.Prefixed("part number ", p.PartNumber), p.UUID)})
 	}
 	for _, subject := range t.Subjects {
-		named := fleet.PartsNamed(t.Parts, subject)
+		named := tickets.PartsNamed(t.Parts, subject)
 		if len(named) == 0 || subject != named[0].Address && subject != named[0].Name { // a fan, or a port of a card
 			view.Parts = append(view.Parts, fleet.Fact{Label: subject})
 		}
@@ -227,7 +228,7 @@ func taskOf(t *fleet.Task) task {
 	return view
 }
 
-func faultOf(in *fleet.Incident) sheetFault {
+func faultOf(in *tickets.Incident) sheetFault {
 	view := sheetFault{Reason: in.Reason, Since: in.Since}
 	add := func(label, value string) {
 		if value != "" {
@@ -248,13 +249,13 @@ func faultOf(in *fleet.Incident) sheetFault {
 		return view
 	}
 	add("Maintenance", m.Name+", "+m.State())
-	for _, a := range m.Tried() {
-		add("Tried", fleet.DescribeAttempt(&a))
+	for _, a := range tickets.Tried(m) {
+		add("Tried", tickets.DescribeAttempt(&a))
 	}
 	add("Parts", m.PartChanges)
 	add("Note", m.Note)
 	if m.FailedReleases > 0 && m.Recheck != nil {
-		add("Last verification", fleet.DescribeAttempt(m.Recheck))
+		add("Last verification", tickets.DescribeAttempt(m.Recheck))
 	}
 	return view
 }

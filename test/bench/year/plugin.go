@@ -13,12 +13,13 @@ import (
 	pluginfleet "github.com/fettle-dev/fettle/internal/plugin/fleet"
 	"github.com/fettle-dev/fettle/internal/plugin/maintain"
 	"github.com/fettle-dev/fettle/internal/plugin/session"
+	"github.com/fettle-dev/fettle/internal/plugin/tickets"
 	"github.com/fettle-dev/fettle/test/simcluster"
 	"github.com/fettle-dev/fettle/test/simcluster/memapi"
 )
 
 // tickets returns what kubectl fettle ticket lists for some nodes. It takes the objects from the store, because decoding is slow.
-func (r *replay) tickets(machines ...*machine) map[string]*pluginfleet.Ticket {
+func (r *replay) tickets(machines ...*machine) map[string]*tickets.Ticket {
 	if len(machines) == 0 {
 		return nil
 	}
@@ -33,8 +34,8 @@ func (r *replay) tickets(machines ...*machine) map[string]*pluginfleet.Ticket {
 		Maintenances:   stored(r.API, func(m *fettlev1alpha1.Maintenance) bool { return names.Has(m.Spec.NodeName) }),
 		RepairPolicies: stored(r.API, func(*fettlev1alpha1.RepairPolicy) bool { return true }),
 	}
-	byNode := map[string]*pluginfleet.Ticket{}
-	for _, ticket := range objects.Tickets(pluginfleet.Hints{Program: session.DefaultProgram}).Tickets {
+	byNode := map[string]*tickets.Ticket{}
+	for _, ticket := range tickets.List(&objects, pluginfleet.Hints{Program: session.DefaultProgram}).Tickets {
 		byNode[ticket.Node] = &ticket
 	}
 	return byNode

@@ -17,7 +17,7 @@ import (
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	readinessv1alpha1 "github.com/fettle-dev/fettle/api/readiness/v1alpha1"
-	pluginfleet "github.com/fettle-dev/fettle/internal/plugin/fleet"
+	"github.com/fettle-dev/fettle/internal/plugin/tickets"
 	"github.com/fettle-dev/fettle/test/must"
 	"github.com/fettle-dev/fettle/test/simcluster/memapi"
 	"github.com/fettle-dev/fettle/test/tier"
@@ -190,7 +190,7 @@ func TestTicketsAreThoseOfTheCommand(t *testing.T) {
 	compare := func(r *replay) {
 		out, err := r.runPlugin("ticket", "-o", "json")
 		must.NoError(r.t, err)
-		var want pluginfleet.TicketList
+		var want tickets.Listing
 		must.NoError(r.t, json.Unmarshal([]byte(out), &want))
 		got := r.tickets(r.machines...)
 		if len(got) == 0 || len(got) != len(want.Tickets) {

@@ -8,7 +8,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
-	pluginfleet "github.com/fettle-dev/fettle/internal/plugin/fleet"
+	"github.com/fettle-dev/fettle/internal/plugin/tickets"
 	"github.com/fettle-dev/fettle/test/must"
 )
 
@@ -63,7 +63,7 @@ func (m *machine) mayNeedVisit() bool {
 }
 
 // attend reads the ticket when its delay is over, and replaces the parts that have arrived, as far as the ticket allows it.
-func (m *machine) attend(ticket *pluginfleet.Ticket) {
+func (m *machine) attend(ticket *tickets.Ticket) {
 	now := m.r.now()
 	var ready []*fault
 	blocked := false

@@ -11,7 +11,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
-	"github.com/fettle-dev/fettle/internal/plugin/fleet"
+	"github.com/fettle-dev/fettle/internal/plugin/status"
 	"github.com/fettle-dev/fettle/test/manual"
 	"github.com/fettle-dev/fettle/test/must"
 	"github.com/fettle-dev/fettle/test/realnodes"
@@ -64,9 +64,9 @@ func guideEndsWarning(c cluster) {
 }
 
 // draWarnings returns the warnings of `kubectl fettle status` about the plugin's DaemonSet.
-func (c cluster) draWarnings(ctx context.Context) ([]fleet.Problem, error) {
-	status, err := c.status(ctx)
-	return slices.DeleteFunc(status.Warnings, func(p fleet.Problem) bool { return p.Subject != "daemonset/"+draDaemonSet }), err
+func (c cluster) draWarnings(ctx context.Context) ([]status.Problem, error) {
+	summary, err := c.status(ctx)
+	return slices.DeleteFunc(summary.Warnings, func(p status.Problem) bool { return p.Subject != "daemonset/"+draDaemonSet }), err
 }
 
 // warnsOfTolerations checks that status warns of the plugin's tolerations, and prints values for its chart.

@@ -17,7 +17,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
-	"github.com/fettle-dev/fettle/internal/plugin/fleet"
+	"github.com/fettle-dev/fettle/internal/plugin/status"
 	"github.com/fettle-dev/fettle/test/await"
 	"github.com/fettle-dev/fettle/test/must"
 	"github.com/fettle-dev/fettle/test/programs"
@@ -169,7 +169,7 @@ func (c cluster) upgrade(flags string) {
 }
 
 // status returns what `kubectl fettle status` reports. The command exits with 2 if something needs a person.
-func (c cluster) status(ctx context.Context) (status fleet.Status, err error) {
+func (c cluster) status(ctx context.Context) (status status.Status, err error) {
 	out, err := c.try(ctx, "kubectl fettle status --output=json")
 	if json.Unmarshal([]byte(out), &status) != nil {
 		return status, fmt.Errorf("status printed %q: %w", out, err)

@@ -11,7 +11,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/yaml"
 
-	"github.com/fettle-dev/fettle/internal/plugin/fleet"
+	"github.com/fettle-dev/fettle/internal/plugin/why"
 	"github.com/fettle-dev/fettle/test/await"
 	"github.com/fettle-dev/fettle/test/browser"
 	"github.com/fettle-dev/fettle/test/controlplane"
@@ -183,7 +183,7 @@ func (c *kubeCluster) testDeadNode(t *testing.T) {
 	awaitPods("", "plain web") // no other node fits the replacements
 
 	for role, kubeconfig := range c.users {
-		var why fleet.Explanation
+		var why why.Explanation
 		must.NoError(t, yaml.Unmarshal([]byte(finish(t, command(t, kubeconfig, "why", "dead", "-o", "json")).Stdout), &why))
 		var named []string
 		for _, link := range why.Chain {

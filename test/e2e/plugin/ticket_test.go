@@ -10,7 +10,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
-	pluginfleet "github.com/fettle-dev/fettle/internal/plugin/fleet"
+	"github.com/fettle-dev/fettle/internal/plugin/tickets"
 	"github.com/fettle-dev/fettle/test/fleet"
 	"github.com/fettle-dev/fettle/test/must"
 )
@@ -29,7 +29,7 @@ func TestTicketAndVerifiedRelease(t *testing.T) {
 	failsInOneLine(t, c.Kubeconfig(), []string{"ticket", "maintenance/nope"}, `Maintenance "nope" does not exist`)
 
 	// Without a repair, the ticket comes from the Host.
-	var ticket pluginfleet.Ticket
+	var ticket tickets.Ticket
 	must.NoError(t, json.Unmarshal([]byte(c.outputOf(t, "ticket", node, "-o", "json")), &ticket))
 	broken := ticket.Faults[0].Parts[0]
 

@@ -1,0 +1,91 @@
+package tickets
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/fettle-dev/fettle/internal/decide/racks"
+	"github.com/fettle-dev/fettle/internal/decide/ticket"
+	"github.com/fettle-dev/fettle/internal/plugin/fleet"
+)
+
+// RackTicket is the one ticket of the nodes of a rack that have failed together.
+type RackTicket struct {
+	Name string `json:"name"`
+	// Since is when the first fault began.
+	Since   time.Time `json:"since"`
+	Reasons []string  `json:"reasons"`
+	Action  string    `json:"action"`
+	// Nodes have the details of each node, sorted by name. OtherNodes are the rest of the rack, and can run jobs.
+	Nodes      []Ticket `json:"nodes"`
+	OtherNodes []string `json:"otherNodes,omitempty"`
+	// DrainCommand prepares the Nodes for a technician, and ReturnCommand verifies and returns them.
+	DrainCommand  string `json:"drainCommand,omitempty"`
+	ReturnCommand string `json:"returnCommand,omitempty"`
+}
+
+// CountSafe returns how many of the nodes are safe to switch off, such as "1 of 18".
+func (r *RackTicket) CountSafe() string {
+	safe := 0
+	for i := range r.Nodes {
+		if r.Nodes[i].SafeToSwitchOff.Status == metav1.ConditionTrue {
+			safe++
+		}
+	}
+	return fmt.Sprintf("%d of %d", safe, len(r.Nodes))
+}
+
+// ListTickets is ticket.List. It is empty without the Maintenances, as in deadSince.
+func ListTickets(o *fleet.Objects) []ticket.Ticket {
+	if o.RepairsUnread != nil {
+		return nil
+	}
+	return ticket.List(ticket.Fleet{Nodes: o.Nodes, Hosts: o.Hosts, History: fleet.History(o.Maintenances)}, o.Now)
+}
+
+// Count returns the number of Tickets.
+func Count(o *fleet.Objects) int { return len(ticket.OnePerRack(ListTickets(o))) }
+
+// RackTicketOf returns the ticket of a rack that includes a node, or nil. o must have all nodes.
+func RackTicketOf(o *fleet.Objects, node string, hints fleet.Hints) *RackTicket {
+	for _, t := range ListTickets(o) {
+		if t.Node == node && t.Rack != nil {
+			return rackTicket(o, t.Rack, hints)
+		}
+	}
+	return nil
+}
+
+func rackTicket(o *fleet.Objects, rack *ticket.Rack, hints fleet.Hints) *RackTicket {
+	r := &RackTicket{
+		Name: rack.Name, Since: rack.Since, Reasons: rack.Reasons,
+		Action: "check what the nodes share before you replace a part of one: the rack's switches, cables, power and cooling",
+	}
+	var undrained, kept []string
+	for _, node := range rack.Nodes {
+		t := Of(o, node, "", hints)
+		r.Nodes = append(r.Nodes, t)
+		if t.DrainCommand != "" {
+			undrained = append(undrained, node)
+		}
+		if t.ReturnCommand != "" {
+			kept = append(kept, node)
+		}
+	}
+	if len(kept) > 0 {
+		r.ReturnCommand = hints.Plugin(slices.Concat([]string{"release"}, kept, []string{"--wait"})...)
+	}
+	if len(undrained) > 0 {
+		r.DrainCommand = hints.ForTechnician().Plugin(slices.Concat([]string{"hold"}, undrained, []string{"--reason=" + rack.Reasons[0], "--wait"})...)
+	}
+	for i := range o.Nodes {
+		if node := &o.Nodes[i]; racks.Of(node) == rack.Name && !slices.Contains(rack.Nodes, node.Name) {
+			r.OtherNodes = append(r.OtherNodes, node.Name)
+		}
+	}
+	slices.Sort(r.OtherNodes)
+	return r
+}

@@ -1,0 +1,21 @@
+package why
+
+import (
+	"github.com/fettle-dev/fettle/internal/decide/faults"
+	"github.com/fettle-dev/fettle/internal/decide/maintenance"
+	"github.com/fettle-dev/fettle/internal/decide/planner"
+	"github.com/fettle-dev/fettle/internal/plugin/fleet"
+)
+
+func (e *nodeExplainer) explainKeptJobs() {
+	why := e.WhyJobsStay(faults.Of(e.node, e.host), e.history)
+	if why == (fleet.KeptBy{}) || why.Reason == maintenance.PodsRemain { // explainSafety shows those pods
+		return
+	}
+	e.link("jobs", "", fleet.ReasonJobsKept, "%s", why.Message)
+	command := why.Advice(e.node.Name, e.hints).Command
+	if why.Reason == planner.SharedCause { // a resume would evict the jobs of the other nodes too
+		command = e.hints.Plugin("repairs", "approve", e.node.Name)
+	}
+	e.offer(rankUrgent, "If a job hangs on the broken node, evict it", command)
+}
