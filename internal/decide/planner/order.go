@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// Rank orders work. A lower one is admitted first, and may take a node from a higher one that only waits.
+// Rank orders work. A lower one is admitted first, and may claim a node from a higher one that only waits.
 type Rank uint8
 
 const (

@@ -44,7 +44,7 @@ func (q *requestQueue) resumeParked(urgent bool) {
 			continue
 		}
 		c := candidate{Node: n, index: i, kind: n.Parking.Kind}
-		r := cmp.Or(q.active[i], &Request{}) // a rollout has no quotas
+		r := q.activeOn(i) // a rollout has no quotas
 		wait := cmp.Or(q.racks.onNode[i].drainWait(), quotaWait(q.concurrencyQuotas(r), q.drainedQuotas), q.checkGuards(withSlot, c))
 		q.decision.Parked[i] = wait
 		if wait != (Wait{}) {
@@ -66,14 +66,6 @@ func (q *requestQueue) concurrencyQuotas(r *Request) (quotas []int) {
 		}
 	}
 	return quotas
-}
-
-// overtakes reports whether a request takes its node from parked work.
-func (q *requestQueue) overtakes(r *Request) bool {
-	p := q.fleet.Nodes[r.Node].Parking
-	_, decided := q.decision.Parked[r.Node]
-	parked := RankOf(p.Kind.Urgent(), cmp.Or(q.active[r.Node], &Request{}).FinishesJobs)
-	return p.Waits() && p.Yields && !decided && r.rank() < parked
 }
 
 // releaseParked returns the parked nodes of the rollouts that wait for a storm, and those that have come to need a repair.

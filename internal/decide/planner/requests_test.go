@@ -92,3 +92,47 @@ func TestUrgentRequestOvertakesOnlyIfTheGateStaysOpen(t *testing.T) {
 		}
 	}
 }
+
+func TestClaimKeepsHigherRanksFromTheNode(t *testing.T) {
+	const broken = "the router is broken"
+	urgent := planner.Request{Name: "urgent", Kind: planner.UrgentRequest, Gate: broken}
+	withoutAgent := planner.Request{Name: "urgent", Kind: planner.UrgentRequest, Gate: broken, Wait: planner.Wait{Reason: planner.NoAgent}}
+	planned := planner.Request{Name: "planned", Kind: planner.PlannedRequest}
+	repair := planner.Request{Name: "repair", Kind: planner.UrgentRepair, FinishesJobs: true}
+	unapproved := planner.Request{Name: "repair", Kind: planner.UrgentRepair, FinishesJobs: true, Wait: planner.Wait{Reason: planner.Approval}}
+	quarantine := planner.Request{Name: "quarantine", Kind: planner.UrgentRepair, FinishesJobs: true, OnlyQuarantines: true}
+	for name, tc := range map[string]struct {
+		requests []planner.Request
+		want     []planner.Reason
+	}{
+		"planned work waits behind a claim":           {[]planner.Request{urgent, planned}, []planner.Reason{planner.GateClosed, planner.MaintenanceOpen}},
+		"a request with its own wait claims nothing":  {[]planner.Request{withoutAgent, repair}, []planner.Reason{planner.NoAgent, ""}},
+		"a claim does not starve a repair":            {[]planner.Request{urgent, repair}, []planner.Reason{"", planner.MaintenanceOpen}},
+		"a repair that is not ready opens no gate":    {[]planner.Request{urgent, unapproved}, []planner.Reason{planner.GateClosed, planner.Approval}},
+		"a repair that is not ready delays no others": {[]planner.Request{unapproved, planned}, []planner.Reason{planner.Approval, ""}},
+		"a quarantine needs no claim":                 {[]planner.Request{urgent, quarantine}, []planner.Reason{planner.GateClosed, ""}},
+	} {
+		f := newFleet(1)
+		f.Requests = tc.requests
+		for i, wait := range planner.Admit(f).Requests {
+			if wait.Reason != tc.want[i] {
+				t.Errorf("%s: %s waits for %+v, want %q", name, tc.requests[i].Name, wait, tc.want[i])
+			}
+		}
+	}
+}
+
+func TestUrgentRequestPassesTheBudgetOnlyBesideARepair(t *testing.T) {
+	for hasRepair, want := range map[bool]planner.Reason{false: planner.BudgetSpent, true: ""} {
+		f := newFleet(2)
+		f.Budget = &planner.Budget{Max: 1}
+		f.Nodes[1].Unavailable = true
+		f.Requests = []planner.Request{{Name: "urgent", Kind: planner.UrgentRequest}}
+		if hasRepair {
+			f.Requests = append(f.Requests, planner.Request{Name: "repair", Kind: planner.UrgentRepair, FinishesJobs: true})
+		}
+		if got := planner.Admit(f).Requests[0]; got.Reason != want {
+			t.Errorf("with a repair %t: the request waits for %+v, want %q", hasRepair, got, want)
+		}
+	}
+}

@@ -36,6 +36,9 @@ func gateIsClosed(h *history, w work) bool {
 	if w.urgentRepair() || h.possibly(func(s *state) bool { return !s.gateHasObjects() || s.unavailable(w.node) }) {
 		return false
 	}
+	if w.urgent && h.possibly(func(s *state) bool { return s.awaitsUrgentRepair(w.node) }) {
+		return false
+	}
 	return h.surely(func(s *state) bool { return s.GateUnreadable }) || h.surely((*state).gateBroken) && brokeDuring(h, w)
 }
 
@@ -80,4 +83,12 @@ func startedBy(m *fettlev1alpha1.Maintenance, at time.Time) bool {
 // wasRemovedOnNotice reports whether the node of work is gone after another tool has announced that.
 func (h *history) wasRemovedOnNotice(w work) bool {
 	return !h.now().work[w.workKey].started.Equal(w.started) && h.ever(w.started, func(s *state) bool { return mayBeRemoved(s.node(w.node)) })
+}
+
+// awaitsUrgentRepair reports whether a node has an unfinished urgent repair that has steps to run.
+func (s *state) awaitsUrgentRepair(node string) bool {
+	return anyOf(s.maintenances, func(m *fettlev1alpha1.Maintenance) bool {
+		isUrgentRepair := m.Spec.Repair != nil && m.Spec.Urgency == fettlev1alpha1.UrgencyUrgent
+		return isUrgentRepair && m.Spec.NodeName == node && !m.Finished() && m.Spec.Steps[0].Quarantine == nil
+	})
 }
