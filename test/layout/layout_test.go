@@ -21,6 +21,17 @@ func within(pkg string, trees []string) bool {
 	return slices.ContainsFunc(trees, func(tree string) bool { return strings.HasPrefix(pkg+"/", tree+"/") })
 }
 
+// below returns packages in a directory of internal, or the directory itself if there are no names.
+func below(directory string, names ...string) (trees []string) {
+	for _, name := range names {
+		trees = append(trees, "internal/"+directory+"/"+name)
+	}
+	if len(trees) == 0 {
+		return []string{"internal/" + directory}
+	}
+	return trees
+}
+
 // dependencies returns the transitive imports of every package, without the module prefix.
 func dependencies(t *testing.T) map[string][]string {
 	t.Helper()
@@ -64,6 +75,13 @@ func TestDependencyBoundaries(t *testing.T) {
 			name: "decisions link no API client", from: []string{"internal/decide"},
 			forbidden: []string{"k8s.io/client-go/rest", "sigs.k8s.io/controller-runtime/pkg/client"},
 		},
+		{
+			name: "the facts about faults know no decision", from: below("decide", "faults", "hoststatus", "spread"),
+			forbidden: below("decide", "taints", "planner", "maintenance"),
+		},
+		{name: "storms are found without harm, repairs or tickets", from: below("decide", "storms"), forbidden: below("decide", "harm", "repair", "ticket")},
+		{name: "no decision imports the view that builds its input", from: below("decide"), except: below("decide", "view"), forbidden: below("decide", "view")},
+		{name: "the fleet is loaded without its reports", from: below("plugin", "fleet"), forbidden: below("plugin", "history", "tickets", "status", "why")},
 		{name: "the scheduler does not link the executor", from: scheduler, forbidden: executor},
 		{name: "the executor does not link the scheduler", from: executor, forbidden: scheduler},
 		{
