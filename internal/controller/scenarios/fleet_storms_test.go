@@ -187,3 +187,20 @@ func TestFleetEvictsNoJobWhileMostOfAPoolIsClosed(t *testing.T) {
 		})
 	}
 }
+
+func TestFleetClosesAFourthWornGPUButNoStorm(t *testing.T) {
+	t.Parallel()
+	fleetSetup{gpuNodes: 16}.run(t, func(g *gpuFleet) {
+		g.fail(failedRemap, 0)
+		g.after(time.Hour)
+		g.powerOff(0) // its Host shows no fault from now on
+		g.fail(failedRemap, 1, 2)
+		g.after(25*time.Hour, g.closed().are(0, 1, 2))
+		g.fail(failedRemap, 3)
+		g.after(time.Hour, g.closed().are(0, 1, 2, 3), g.tainted().include(3), g.tickets().include(3), g.stormsNumber(0))
+
+		g.startJobs(span(4, 16)...)
+		g.fail(failedRemap, span(4, 16)...)
+		g.after(time.Hour, g.closed().number(6), g.tainted().number(6), g.evicted().none(), g.stormsNumber(1))
+	})
+}

@@ -2,6 +2,7 @@ package repair
 
 import (
 	"slices"
+	"time"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/decide/maintenance"
@@ -33,7 +34,7 @@ func (e *evaluation) countInPool(n *Node) {
 	history := e.History[n.Node.Name]
 	isNew := func(m *fettlev1alpha1.Maintenance) bool { return maintenance.IsUrgentRepair(m) && m.Status.Phase == "" }
 	if _, closed := maintenance.ClosedByFault(n.Health, history); closed || slices.ContainsFunc(history, isNew) {
-		p.closed[rack]++
+		p.closed.Add(rack, time.Time{})
 	}
 	e.pools[n.GPUPool] = p
 }

@@ -39,7 +39,7 @@ func (e *evaluation) splitByRack(members []*occurrence) map[string][]*occurrence
 	for _, o := range members {
 		names[o.name] = true
 	}
-	faulty := spread.Tally{}
+	faulty := map[string]int{}
 	for name := range names {
 		faulty[e.rackOf[name]]++
 	}

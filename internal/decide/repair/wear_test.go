@@ -69,7 +69,7 @@ func TestSlowWrongChecksCloseTheirShare(t *testing.T) {
 		blocked bool
 		want    int
 	}{
-		{nodes: 40, reasons: []string{"Broken"}, every: 72 * time.Hour, want: 8},
+		{nodes: 40, reasons: []string{"Broken"}, every: 72 * time.Hour, want: 20},
 		{nodes: 40, reasons: []string{"Xid"}, every: time.Hour, want: 8},
 		{nodes: 40, reasons: []string{"Xid"}, every: time.Hour, blocked: true, want: 8},
 		{nodes: 12, reasons: []string{"Broken", "Xid"}, every: time.Hour, want: 6},

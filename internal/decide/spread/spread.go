@@ -1,4 +1,4 @@
-// Package spread limits how many nodes of a pool one fault closes, because a fault that is everywhere is probably a wrong check.
+// Package spread limits how many nodes of a pool one fault closes, because a fault that spreads fast is probably a wrong check.
 // It defines the pools, which nodes count towards a storm, and which faults began at the same time. Taints, repairs, rollouts and
 // tickets all use it, so that they agree. It is pure.
 package spread
@@ -11,11 +11,14 @@ import (
 // Few is the number of nodes that real faults can take from a pool of any size.
 const Few = 3
 
-// share returns how many nodes any fault may close in a pool.
+// share returns how many nodes any fault may close in a pool, however fast it spreads.
 func share(pool int) int {
 	const percent = 20
-	return min(max(pool*percent/100, Few), (pool+1)/2)
+	return min(max(pool*percent/100, Few), half(pool))
 }
+
+// half returns how many nodes a fault may close at most, unless it is that of a rack.
+func half(pool int) int { return (pool + 1) / 2 }
 
 // State is how firmly a faulty node is closed.
 type State uint8

@@ -13,10 +13,12 @@ import (
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/decide/faults"
+	"github.com/fettle-dev/fettle/internal/decide/hoststatus"
 	"github.com/fettle-dev/fettle/internal/decide/maintenance"
 	"github.com/fettle-dev/fettle/internal/decide/planner"
 	"github.com/fettle-dev/fettle/internal/decide/racks"
 	"github.com/fettle-dev/fettle/internal/decide/spread"
+	"github.com/fettle-dev/fettle/internal/decide/taints"
 	"github.com/fettle-dev/fettle/internal/reasons/builtin"
 )
 
@@ -46,6 +48,12 @@ func (s Storm) First() time.Time {
 	return slices.MinFunc(slices.Collect(maps.Values(s.Began)), time.Time.Compare)
 }
 
+// FirstStart returns when a fault first began on a node, or zero. A reboot or a flapping check makes its onset look newer.
+func FirstStart(h faults.Health, o faults.Onset) time.Time {
+	recorded := spread.Earliest(hoststatus.FirstStart(h.Host, o.Check, o.Reason), taints.TaintedSince(h.Node, o.Check, o.Reason))
+	return spread.Earliest(o.Since, recorded)
+}
+
 // Find returns the storms of the whole fleet.
 func Find(f Fleet) (storms []Storm) {
 	type faultInPool struct {
@@ -73,7 +81,7 @@ func Find(f Fleet) (storms []Storm) {
 		if len(began) == 1 {
 			continue
 		}
-		if since, isStorm := f.stormSince(began, pools()[key.gpus]); isStorm {
+		if since, isStorm := f.stormSince(key.Fault, began, pools()[key.gpus]); isStorm {
 			storms = append(storms, Storm{key.Fault, key.gpus, began, since})
 		}
 	}
@@ -82,11 +90,12 @@ func Find(f Fleet) (storms []Storm) {
 }
 
 // stormSince reports whether a fault is a storm, and when it became one. began is as in Storm.
-func (f Fleet) stormSince(began map[int]time.Time, pool int) (since time.Time, isStorm bool) {
+func (f Fleet) stormSince(fault faults.Fault, began map[int]time.Time, pool int) (since time.Time, isStorm bool) {
 	nodes := slices.SortedFunc(maps.Keys(began), func(a, b int) int { return began[a].Compare(began[b]) })
-	tally := spread.Tally{}
+	var tally spread.Tally
 	for _, i := range nodes {
-		tally[racks.Of(f.Nodes[i])]++
+		node := f.Nodes[i]
+		tally.Add(racks.Of(node), FirstStart(faults.Of(node, f.Host(node.Name)), faults.Onset{Fault: fault, Since: began[i]}))
 		if tally.IsStorm(pool) {
 			return began[i], true
 		}
@@ -118,9 +127,9 @@ func (f Fleet) openFaults(node *corev1.Node) (all []faults.Onset) {
 	return slices.DeleteFunc(all, func(o faults.Onset) bool { return !spread.Counts(o.Since, maintenance.TakenOutSince(node, f.Now)) })
 }
 
-// OfDevicePlugin reports whether a fault is a storm that keeps GPUs from pods on a number of nodes. Find omits it, because it
-// closes no node.
-func OfDevicePlugin(f Fleet, fault faults.Fault, nodes int) bool {
+// OfDevicePlugin reports whether a fault is a storm that keeps GPUs from pods. Find omits it, because it closes no node.
+// starts has its beginning on each node.
+func OfDevicePlugin(f Fleet, fault faults.Fault, starts []time.Time) bool {
 	if !builtin.Reason(fault.Reason).WithholdsGPUs {
 		return false
 	}
@@ -130,5 +139,9 @@ func OfDevicePlugin(f Fleet, fault faults.Fault, nodes int) bool {
 			pool++
 		}
 	}
-	return spread.Tally{"": nodes}.IsStorm(pool)
+	var tally spread.Tally
+	for _, start := range starts {
+		tally.Add("", start)
+	}
+	return tally.IsStorm(pool)
 }

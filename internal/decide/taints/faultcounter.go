@@ -24,8 +24,8 @@ type faultPool struct {
 	maxTainted *intstr.IntOrString
 	// queues has the claims of each fault, sorted with compareClaims.
 	queues map[Fault][]*faultClaim
-	// tallies counts the claims of each queue.
-	tallies map[Fault]spread.Tally
+	// tallies counts, for the fault of each queue, the claims of all queues that match it.
+	tallies map[Fault]*spread.Tally
 	// changed is true if a slot may have become free since the last requeue.
 	changed bool
 }
@@ -49,7 +49,10 @@ const (
 // faultClaim is a node that uses a slot of a fault, or waits for one.
 type faultClaim struct {
 	spread.Claim
-	fault  Fault
+	fault Fault
+	// first is when the fault first began, or zero.
+	first  time.Time
+	rack   string
 	holder holder
 	// fails is true if the node fails the rule for the fault. Otherwise only a repair or another rule closes it for that.
 	fails bool
@@ -68,6 +71,7 @@ func addClaim(claims []*faultClaim, c faultClaim) []*faultClaim {
 		return append(claims, &c)
 	}
 	known.holder = min(known.holder, c.holder)
+	known.first = spread.Earliest(known.first, c.first)
 	return claims
 }
 
@@ -82,8 +86,8 @@ func findClaim(claims []*faultClaim, f Fault) *faultClaim {
 // node that the rule does not select counts if something else closes it.
 func (r *Rule) claims(node *corev1.Node, observed Observed) (claims []*faultClaim) {
 	recorded := readTaintedFor(node)
-	add := func(f Fault, since time.Time, by holder, fails bool) {
-		claims = addClaim(claims, faultClaim{Claim: spreadClaim(node, observed.Health, since), fault: f, holder: by, fails: fails})
+	add := func(f datedFault, by holder, fails bool) {
+		claims = addClaim(claims, faultClaim{Claim: spreadClaim(node, observed.Health, f.since), fault: f.Fault, first: f.First, holder: by, fails: fails})
 	}
 	if r.Selects(node) && !r.Completed(node) && !r.Fulfilled(node, observed) {
 		by := noRule
@@ -91,18 +95,20 @@ func (r *Rule) claims(node *corev1.Node, observed Observed) (claims []*faultClai
 			by = thisRule
 		}
 		for _, f := range r.faults(node, observed, recorded) {
-			add(f.Fault, f.since, by, true)
+			add(f, by, true)
 		}
 	}
 	for _, f := range recorded[r.Name] {
-		add(f, time.Time{}, thisRule, false)
+		add(f, thisRule, false)
 	}
 	for _, f := range recorded.all() {
-		add(f, time.Time{}, otherRule, false)
+		add(f, otherRule, false)
 	}
 	for _, m := range observed.Health.Repairs {
 		if trigger := m.Status.Trigger; trigger != nil && spread.Counts(trigger.Since.Time, observed.Health.TakenOut) {
-			add(faultOf(trigger), trigger.Since.Time, noRule, false)
+			f := datedFault{Fault: faultOf(trigger), since: trigger.Since.Time}
+			f.First = f.firstStart(observed.Health, recorded)
+			add(f, noRule, false)
 		}
 	}
 	return claims
@@ -128,7 +134,7 @@ func spreadClaim(node *corev1.Node, health Health, since time.Time) spread.Claim
 
 func newFaultCounter(maxTainted *intstr.IntOrString) *faultCounter {
 	newPool := func() *faultPool {
-		return &faultPool{maxTainted: maxTainted, queues: map[Fault][]*faultClaim{}, tallies: map[Fault]spread.Tally{}}
+		return &faultPool{maxTainted: maxTainted, queues: map[Fault][]*faultClaim{}, tallies: map[Fault]*spread.Tally{}}
 	}
 	return &faultCounter{nodes: map[string]*faultyNode{}, pools: map[bool]*faultPool{false: newPool(), true: newPool()}}
 }
@@ -144,6 +150,9 @@ func (t *faultCounter) claimsOf(node string) []*faultClaim {
 // set replaces the claims of a node.
 func (t *faultCounter) set(node, rack string, gpuPool bool, claims []*faultClaim) {
 	pool := t.pools[gpuPool]
+	for _, c := range claims {
+		c.rack = rack
+	}
 	if was := t.nodes[node]; was != nil {
 		for _, c := range claims {
 			before := findClaim(was.claims, c.fault)
@@ -186,27 +195,48 @@ func (t *faultCounter) takeSlot(node string, f Fault) bool {
 func (t *faultCounter) reserve(node string, f Fault, by holder) {
 	if n := t.nodes[node]; n != nil {
 		n.pool.dequeue(n)
-		n.claims = addClaim(n.claims, faultClaim{Claim: spread.Claim{Node: node}, fault: f, holder: by})
+		n.claims = addClaim(n.claims, faultClaim{Claim: spread.Claim{Node: node}, fault: f, rack: n.rack, holder: by})
 		n.pool.enqueue(n)
 	}
 }
 
 func (p *faultPool) enqueue(n *faultyNode) {
 	for _, c := range n.claims {
+		if p.tallies[c.fault] == nil {
+			p.tallies[c.fault] = p.count(c.fault)
+		}
 		at, _ := slices.BinarySearchFunc(p.queues[c.fault], c, compareClaims)
 		p.queues[c.fault] = slices.Insert(p.queues[c.fault], at, c)
-		if p.tallies[c.fault] == nil {
-			p.tallies[c.fault] = spread.Tally{}
+		for fault, tally := range p.tallies {
+			if fault.matches(c.fault) {
+				tally.Add(c.rack, c.first)
+			}
 		}
-		p.tallies[c.fault][n.rack]++
 	}
+}
+
+// count returns the tally of a fault that has no queue yet.
+func (p *faultPool) count(f Fault) *spread.Tally {
+	tally := &spread.Tally{}
+	for fault, queue := range p.queues {
+		if fault.matches(f) {
+			for _, c := range queue {
+				tally.Add(c.rack, c.first)
+			}
+		}
+	}
+	return tally
 }
 
 func (p *faultPool) dequeue(n *faultyNode) {
 	for _, c := range n.claims {
 		at, _ := slices.BinarySearchFunc(p.queues[c.fault], c, compareClaims)
 		p.queues[c.fault] = slices.Delete(p.queues[c.fault], at, at+1)
-		p.tallies[c.fault][n.rack]--
+		for fault, tally := range p.tallies {
+			if fault.matches(c.fault) {
+				tally.Remove(c.rack, c.first)
+			}
+		}
 		if len(p.queues[c.fault]) == 0 {
 			delete(p.queues, c.fault)
 			delete(p.tallies, c.fault)
@@ -226,15 +256,10 @@ func (p *faultPool) limit(f Fault) int {
 		}
 		return max(limit, 0)
 	}
-	all := spread.Tally{}
-	for fault, tally := range p.tallies {
-		if fault.matches(f) {
-			for rack, count := range tally {
-				all[rack] += count
-			}
-		}
+	if tally := p.tallies[f]; tally != nil {
+		return tally.Limit(p.size)
 	}
-	return all.Limit(p.size)
+	return p.count(f).Limit(p.size)
 }
 
 // hasSlot reports whether a claim uses a slot, or is within the limit of its fault.

@@ -10,6 +10,7 @@ import (
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	readinessv1alpha1 "github.com/fettle-dev/fettle/api/readiness/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/decide/hoststatus"
 	"github.com/fettle-dev/fettle/internal/decide/spread"
 	"github.com/fettle-dev/fettle/internal/reasons/builtin"
 	"github.com/fettle-dev/fettle/internal/text"
@@ -26,6 +27,8 @@ type Health struct {
 	TakenOut time.Time
 	// Checks has the failing checks of the agent's last report, and its open faults without a status.
 	Checks []fettlev1alpha1.HostCheck
+	// Host is nil unless it belongs to the node.
+	Host *fettlev1alpha1.Host
 	// Repairs has the repairs and quarantines that cordon the node. Only their status is set.
 	Repairs []*fettlev1alpha1.Maintenance
 }
@@ -39,8 +42,8 @@ type Fault struct {
 	Requirement string `json:"requirement,omitempty"`
 }
 
-// silence is the fault of a node whose agent does not report, for example because the node is switched off.
-var silence = Fault{Reason: fettlev1alpha1.ReasonAgentSilent}
+// agentSilent is the fault of a node whose agent does not report, for example because the node is switched off.
+var agentSilent = Fault{Reason: fettlev1alpha1.ReasonAgentSilent}
 
 // uncounted stands for the faults that do not count towards a storm. It has no limit, and the faults need slots when the node returns.
 var uncounted = Fault{Requirement: "taken out"}
@@ -72,26 +75,45 @@ func (f Fault) refine(other Fault) Fault {
 // datedFault is a fault of one node.
 type datedFault struct {
 	Fault
+	// First is when it first began, or zero if that is unknown.
+	First time.Time `json:"since,omitzero"`
+	// since is when its present report began, or zero.
 	since time.Time
+}
+
+func (f datedFault) isSame(other datedFault) bool { return f.matches(other.Fault) }
+
+// firstStart returns when a reported fault first began. A reboot or a flapping check makes its report look newer.
+func (f datedFault) firstStart(health Health, recorded taintedFor) time.Time {
+	first := spread.Earliest(f.since, hoststatus.FirstStart(health.Host, f.Check, f.Reason))
+	for _, earlier := range recorded.all() {
+		isOnlyOfCondition := earlier.Check == "" && f.Check != "" // another fault may have changed that first
+		if earlier.isSame(f) && !isOnlyOfCondition {
+			first = spread.Earliest(first, earlier.First)
+		}
+	}
+	return first.UTC().Truncate(time.Second)
 }
 
 // faults returns why a node fails the rule. A node keeps the faults for which it is tainted until a report shows others.
 func (r *Rule) faults(node *corev1.Node, observed Observed, recorded taintedFor) (faults []datedFault) {
-	add := func(f Fault, since time.Time) {
-		if !spread.Counts(since, observed.Health.TakenOut) {
-			f = uncounted
+	add := func(f datedFault) {
+		if !spread.Counts(f.since, observed.Health.TakenOut) {
+			f = datedFault{Fault: uncounted, since: f.since}
 		}
-		if len(faults) < maxFaults && !slices.ContainsFunc(faults, func(known datedFault) bool { return known.matches(f) }) {
-			faults = append(faults, datedFault{f, since})
+		if len(faults) < maxFaults && !slices.ContainsFunc(faults, f.isSame) {
+			faults = append(faults, f)
 		}
 	}
 	for _, f := range r.reportedFaults(node, observed) {
-		if f.Fault != silence || len(recorded) == 0 {
-			add(f.Fault, f.since)
+		if f.Fault != agentSilent || len(recorded) == 0 {
+			f.First = f.firstStart(observed.Health, recorded)
+			add(f)
 			continue
 		}
 		for _, earlier := range recorded.all() {
-			add(earlier, f.since)
+			earlier.since = f.since
+			add(earlier)
 		}
 	}
 	isDelayed := len(faults) == 0 // by for.removing
@@ -99,7 +121,7 @@ func (r *Rule) faults(node *corev1.Node, observed Observed, recorded taintedFor)
 	awaitsHost := len(observed.Health.Checks) == 0 && slices.ContainsFunc(faults, func(f datedFault) bool { return f.Reason != "" })
 	if isDelayed || awaitsHost {
 		for _, earlier := range recorded[r.Name] {
-			add(earlier, time.Time{})
+			add(earlier)
 		}
 	}
 	return faults
@@ -133,7 +155,7 @@ func conditionFaults(node *corev1.Node, required readinessv1alpha1.ConditionRequ
 		return []datedFault{{Fault: shown}}
 	}
 	// Other reporters may vary their reasons freely, and the controller does not cache those.
-	ofAgent := strings.HasPrefix(required.Type, fettlev1alpha1.ConditionPrefix) || condition.Reason == silence.Reason
+	ofAgent := strings.HasPrefix(required.Type, fettlev1alpha1.ConditionPrefix) || condition.Reason == agentSilent.Reason
 	if ofAgent && status != corev1.ConditionTrue && condition.Reason != "" {
 		shown = newFault("", condition.Reason)
 	}
@@ -141,10 +163,10 @@ func conditionFaults(node *corev1.Node, required readinessv1alpha1.ConditionRequ
 		if c.Reason == shown.Reason || slices.Contains(builtin.FalseConditions(c), required.Type) {
 			f := newFault(c.Check, c.Reason)
 			f.Requirement = shown.Requirement
-			faults = append(faults, datedFault{f, c.Since.Time})
+			faults = append(faults, datedFault{Fault: f, since: c.Since.Time})
 		}
 	}
-	return append(faults, datedFault{shown, condition.LastTransitionTime.Time})
+	return append(faults, datedFault{Fault: shown, since: condition.LastTransitionTime.Time})
 }
 
 // faultOf returns the fault for which a repair was created.
@@ -155,6 +177,6 @@ func faultOf(trigger *fettlev1alpha1.Trigger) Fault {
 	return newFault(trigger.Check, trigger.Reason)
 }
 
-func compareFaults(a, b Fault) int {
+func compareFaults(a, b datedFault) int {
 	return cmp.Or(cmp.Compare(a.Reason, b.Reason), cmp.Compare(a.Check, b.Check), cmp.Compare(a.Requirement, b.Requirement))
 }

@@ -93,7 +93,7 @@ func (f *faultFixture) report(names string, faults ...string) {
 	}
 }
 
-func (f *faultFixture) silence(names string) { f.onNode(names, "Unknown", silence.Reason) }
+func (f *faultFixture) silence(names string) { f.onNode(names, "Unknown", agentSilent.Reason) }
 
 func (f *faultFixture) repair(names string) {
 	status := fettlev1alpha1.MaintenanceStatus{Phase: fettlev1alpha1.MaintenanceWorking, Trigger: &fettlev1alpha1.Trigger{Check: "link", Reason: "Down"}}
@@ -181,16 +181,16 @@ func TestConcurrentDecisionsGiveTheLastSlotToOneNode(t *testing.T) {
 	f.restart()
 	fail := func(name string) {
 		f.nodes[name].Status.Conditions[0].Status = "Unknown"
-		f.nodes[name].Status.Conditions[0].Reason = silence.Reason
+		f.nodes[name].Status.Conditions[0].Reason = agentSilent.Reason
 		f.limiter.ObserveFaults(f.nodes[name], f.rules, Observed{})
 	}
 	fail("b")
-	if !f.limiter.MayHoldFor(uidA, "b", silence) {
+	if !f.limiter.MayHoldFor(uidA, "b", agentSilent) {
 		t.Fatal("the first node got no slot")
 	}
 	fail("a")
 	f.limiter.Rebuild(f.rules, slices.Collect(maps.Values(f.nodes)), f.observe)
-	if f.limiter.MayHoldFor(uidB, "a", silence) || !f.limiter.MayHoldFor(uidB, "b", silence) {
+	if f.limiter.MayHoldFor(uidB, "a", agentSilent) || !f.limiter.MayHoldFor(uidB, "b", agentSilent) {
 		t.Error("the second rule chose another node")
 	}
 }

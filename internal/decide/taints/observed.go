@@ -60,7 +60,7 @@ func (r *Rule) objectVerdict(node *corev1.Node, required readinessv1alpha1.Objec
 }
 
 // takeSlots reports whether the rule's limits let it hold a failing node, and returns the faults whose slots the node uses.
-func (r *Rule) takeSlots(node *corev1.Node, observed Observed) (faults []Fault, holds bool) {
+func (r *Rule) takeSlots(node *corev1.Node, observed Observed) (faults []datedFault, holds bool) {
 	if !r.HasLimit() || r.isExempt(node, observed) {
 		return nil, true
 	}
@@ -78,14 +78,15 @@ func (r *Rule) takeSlots(node *corev1.Node, observed Observed) (faults []Fault, 
 }
 
 // faultsWithSlots returns the node's faults for which it has a slot or gets one, sorted.
-func (r *Rule) faultsWithSlots(node *corev1.Node, observed Observed, recorded taintedFor) (faults []Fault) {
+func (r *Rule) faultsWithSlots(node *corev1.Node, observed Observed, recorded taintedFor) (faults []datedFault) {
 	own := recorded[r.Name]
 	for _, f := range r.faults(node, observed, recorded) {
-		switch at := slices.IndexFunc(own, f.matches); {
+		switch at := slices.IndexFunc(own, f.isSame); {
 		case at >= 0:
-			faults = append(faults, own[at].refine(f.Fault))
+			f.Fault = own[at].refine(f.Fault)
+			faults = append(faults, f)
 		case observed.MayHoldFor == nil || observed.MayHoldFor(r, f.Fault):
-			faults = append(faults, f.Fault)
+			faults = append(faults, f)
 		}
 	}
 	slices.SortFunc(faults, compareFaults)

@@ -4,10 +4,12 @@ import (
 	"encoding/json"
 	"maps"
 	"slices"
+	"time"
 
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/fettle-dev/fettle/internal/decide/record"
+	"github.com/fettle-dev/fettle/internal/decide/spread"
 )
 
 // TaintedForAnnotation is the Node annotation that lists the faults for which rules with limitPerFault taint the node. The taint
@@ -16,7 +18,7 @@ const TaintedForAnnotation = "fettle.dev/tainted-for"
 
 // taintedFor has the faults whose slots a node uses, by the name of the rule. A rule that holds the node regardless of its limit
 // has no entry.
-type taintedFor map[string][]Fault
+type taintedFor map[string][]datedFault
 
 // readTaintedFor treats a malformed annotation as empty, so that the node stays tainted.
 func readTaintedFor(node *corev1.Node) taintedFor {
@@ -32,7 +34,7 @@ func readTaintedFor(node *corev1.Node) taintedFor {
 }
 
 // set adds the entry of a rule, unless it is empty.
-func (t *taintedFor) set(rule *Rule, faults []Fault) {
+func (t *taintedFor) set(rule *Rule, faults []datedFault) {
 	if len(faults) == 0 {
 		return
 	}
@@ -42,7 +44,7 @@ func (t *taintedFor) set(rule *Rule, faults []Fault) {
 	(*t)[rule.Name] = faults
 }
 
-func (t taintedFor) all() (faults []Fault) {
+func (t taintedFor) all() (faults []datedFault) {
 	for _, rule := range slices.Sorted(maps.Keys(t)) {
 		faults = append(faults, t[rule]...)
 	}
@@ -71,11 +73,21 @@ func (s evaluation) encodeTaintedFor(node *corev1.Node, owners Record, rules *Ru
 
 // IsTaintedFor reports whether a node uses a slot of the fault of a check.
 func IsTaintedFor(node *corev1.Node, check, reason string) bool {
-	return check != "" && slices.ContainsFunc(readTaintedFor(node).all(), func(f Fault) bool { return f.Reason != "" && f.matches(newFault(check, reason)) })
+	return check != "" && slices.ContainsFunc(readTaintedFor(node).all(), func(f datedFault) bool { return f.Reason != "" && f.matches(newFault(check, reason)) })
+}
+
+// TaintedSince returns the first start that a node has recorded for the fault of a check, or zero.
+func TaintedSince(node *corev1.Node, check, reason string) (first time.Time) {
+	for _, f := range readTaintedFor(node).all() {
+		if f.Check != "" && f.matches(newFault(check, reason)) {
+			first = spread.Earliest(first, f.First)
+		}
+	}
+	return first
 }
 
 // TaintedOnlyForOthers reports whether a node's taints are known to be for other faults than this one, and so will end without it.
 func TaintedOnlyForOthers(node *corev1.Node, check, reason string) bool {
 	faults := readTaintedFor(node).all()
-	return len(faults) > 0 && !slices.ContainsFunc(faults, newFault(check, reason).matches)
+	return len(faults) > 0 && !slices.ContainsFunc(faults, datedFault{Fault: newFault(check, reason)}.isSame)
 }

@@ -50,7 +50,11 @@ func (f Fleet) joinShared(all []Ticket, health map[string]faults.Health, now tim
 	for fault, tickets := range byFault {
 		onsets := onsetsOf(fault, health)
 		joinIncidents(tickets, onsets)
-		if storms.OfDevicePlugin(fleet, fault, len(onsets)) {
+		var starts []time.Time
+		for _, o := range onsets {
+			starts = append(starts, storms.FirstStart(health[o.node], faults.Onset{Fault: fault, Since: o.began}))
+		}
+		if storms.OfDevicePlugin(fleet, fault, starts) {
 			share(tickets, onsets[0].began)
 		}
 	}

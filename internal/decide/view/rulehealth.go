@@ -23,6 +23,7 @@ func HealthForRules(node *corev1.Node, host *fettlev1alpha1.Host, now time.Time)
 		GPUPool:  spread.InGPUPool(node, host),
 		TakenOut: maintenance.TakenOutSince(node, now),
 		Checks:   ChecksForRules(host),
+		Host:     host,
 		Repairs:  maintenance.RecordedRepairs(node),
 	}
 }

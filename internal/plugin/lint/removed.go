@@ -9,9 +9,9 @@ import (
 // replacements has what applies instead of each field that stored manifests can still have, by its path.
 var replacements = map[string]string{
 	"spec.urgencyByClass":            "The class of a fault always decides what its repair waits for. To keep jobs, set finishJobs in the rule",
-	"spec.limits.storm":              "A fault on more than 20% of a pool is a storm, in which only nodes without jobs are repaired",
+	"spec.limits.storm":              "A fault that spreads fast over more than 20% of a pool is a storm, in which only nodes without jobs are repaired",
 	"spec.limits.haltAfterFailures":  "An urgent rule halts when it has harmed three nodes in a row",
-	"spec.limits.maxQuarantined":     "One fault closes at most 20% of a pool, and quarantines halt nothing",
+	"spec.limits.maxQuarantined":     "One fault closes at most half of a pool, and quarantines halt nothing",
 	"spec.disruption.soundNodesOnly": "Nodes that their own fault has closed never need or spend the budget",
 }
 
