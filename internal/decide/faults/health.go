@@ -98,3 +98,9 @@ func IsReady(n *corev1.Node) bool {
 	}
 	return false
 }
+
+// IsUnavailable reports whether a node accepts no new pods. A node that is being deleted counts as unavailable until it
+// is gone.
+func IsUnavailable(n *corev1.Node) bool {
+	return n.Spec.Unschedulable || n.DeletionTimestamp != nil || !IsReady(n)
+}

@@ -7,7 +7,6 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/labels"
-	"k8s.io/utils/ptr"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
@@ -29,7 +28,7 @@ type DrainRules struct {
 
 // NewDrainRules returns the rules for a drainConfig and the selectors that apply, which add up. Each may be nil.
 func NewDrainRules(d *nodewrightv1alpha1.DrainConfig, protected ...*eviction.JobSelector) DrainRules {
-	rules := DrainRules{Eviction: evictionConfig(d)}
+	rules := DrainRules{Eviction: eviction.ConfigOf(d)}
 	for _, jobs := range protected {
 		selectors, errs := jobs.Parse()
 		if len(errs) > 0 { // admitted nodes wait until the selector is fixed
@@ -137,19 +136,4 @@ func (r DrainRules) Preview(pod *corev1.Pod, budgets eviction.Budgets) (leaves b
 		return false, protected[0]
 	}
 	return r.Eviction.Preview(pod, budgets(pod.Namespace))
-}
-
-func evictionConfig(d *nodewrightv1alpha1.DrainConfig) eviction.Config {
-	c := eviction.DefaultConfig()
-	if d == nil {
-		return c
-	}
-	c.DisableEviction = d.DisableEviction
-	c.DeleteEmptyDirData = ptr.Deref(d.DeleteEmptyDirData, c.DeleteEmptyDirData)
-	c.Force = ptr.Deref(d.Force, c.Force)
-	c.IgnoreDaemonSets = ptr.Deref(d.IgnoreDaemonSets, c.IgnoreDaemonSets)
-	if d.GracePeriod != nil {
-		c.GracePeriod = &d.GracePeriod.Duration
-	}
-	return c
 }

@@ -8,9 +8,9 @@ import (
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
 	readinessv1alpha1 "github.com/fettle-dev/fettle/api/readiness/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/decide/breaker"
+	"github.com/fettle-dev/fettle/internal/decide/faults"
 	"github.com/fettle-dev/fettle/internal/decide/planner"
 	rolloutstatus "github.com/fettle-dev/fettle/internal/decide/status"
-	"github.com/fettle-dev/fettle/internal/decide/view"
 	"github.com/fettle-dev/fettle/internal/plugin/fleet"
 )
 
@@ -103,7 +103,7 @@ func (o *outage) hasEnded(w fleet.Wait) bool {
 	case planner.FleetStopped:
 		return o.Policy.Status.Verdict == string(breaker.Normal)
 	case planner.BudgetSpent:
-		return !o.AnyNode(func(n *corev1.Node) bool { return view.IsUnavailable(n) && !o.limit.Exempts(n.Name) })
+		return !o.AnyNode(func(n *corev1.Node) bool { return faults.IsUnavailable(n) && !o.limit.Exempts(n.Name) })
 	}
 	return false
 }

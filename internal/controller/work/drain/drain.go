@@ -16,7 +16,7 @@ import (
 
 	"github.com/fettle-dev/fettle/internal/backoff"
 	"github.com/fettle-dev/fettle/internal/decide/eviction"
-	"github.com/fettle-dev/fettle/internal/decide/view"
+	"github.com/fettle-dev/fettle/internal/decide/faults"
 )
 
 const (
@@ -79,7 +79,7 @@ func (d *Drainer) Plan(ctx context.Context, node string, c eviction.Config, pods
 		return eviction.Plan{}, fmt.Errorf("list nodes for the drain of node %s: %w", node, err)
 	}
 	for i := range nodes.Items {
-		if n := &nodes.Items[i]; n.Name != node && !view.IsUnavailable(n) {
+		if n := &nodes.Items[i]; n.Name != node && !faults.IsUnavailable(n) {
 			c.State.OtherNodes = append(c.State.OtherNodes, n)
 		}
 	}

@@ -14,7 +14,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/controller/work/drain"
 	"github.com/fettle-dev/fettle/internal/decide/eviction"
 	"github.com/fettle-dev/fettle/internal/decide/gpupods"
-	"github.com/fettle-dev/fettle/internal/decide/view"
+	"github.com/fettle-dev/fettle/internal/decide/repair"
 )
 
 const (
@@ -98,7 +98,7 @@ func (r *nodeReconciler) recordHits(ctx context.Context) ([]gpupods.Hit, error) 
 func (r *nodeReconciler) evictCrashed(ctx context.Context, watched []gpupods.Hit, last []eviction.Remaining) error {
 	name := r.node.Name
 	mayLeave := func(hit gpupods.Hit) bool {
-		config, evicts := view.CrashEviction(hit, r.node, r.o.Ledger.CrashPermits(name), r.now)
+		config, evicts := repair.CrashEviction(hit, r.node, r.o.Ledger.CrashPermits(name), r.now)
 		if !evicts {
 			return false
 		}
@@ -115,7 +115,7 @@ func (r *nodeReconciler) evictCrashed(ctx context.Context, watched []gpupods.Hit
 	}
 	crashed := map[*corev1.Pod]gpupods.Hit{}
 	for _, hit := range slices.Backward(gpupods.Hits(r.node, r.host, pods)) { // the first fault of a pod stays
-		if _, evicts := view.CrashEviction(hit, r.node, r.o.Ledger.CrashPermits(name), r.now); evicts {
+		if _, evicts := repair.CrashEviction(hit, r.node, r.o.Ledger.CrashPermits(name), r.now); evicts {
 			crashed[hit.Pod] = hit
 		}
 	}
@@ -140,7 +140,7 @@ func (r *nodeReconciler) evictCrashedPod(ctx context.Context, hit gpupods.Hit) [
 	if node == nil {
 		return nil
 	}
-	config, evicts := view.CrashEviction(hit, node, r.o.Ledger.CrashPermits(node.Name), time.Now())
+	config, evicts := repair.CrashEviction(hit, node, r.o.Ledger.CrashPermits(node.Name), time.Now())
 	if !evicts {
 		return nil
 	}

@@ -14,6 +14,7 @@ import (
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/controller/work/env"
 	"github.com/fettle-dev/fettle/internal/controller/work/ledger"
+	"github.com/fettle-dev/fettle/internal/decide/faults"
 	"github.com/fettle-dev/fettle/internal/decide/nodemeta"
 	"github.com/fettle-dev/fettle/internal/decide/planner"
 	"github.com/fettle-dev/fettle/internal/decide/view"
@@ -57,7 +58,7 @@ func (r *nodeReconciler) verifyGrant(ctx context.Context, g *ledger.Grant) (bool
 	if err := r.o.Live.Get(ctx, client.ObjectKeyFromObject(r.node), &live); err != nil {
 		return false, fmt.Errorf("read node %s before admission: %w", r.node.Name, err)
 	}
-	if view.IsUnavailable(&live) {
+	if faults.IsUnavailable(&live) {
 		return true, nil
 	}
 	r.o.Ledger.Decline(r.keyOf(g.Compiled.Object.Name))

@@ -7,6 +7,7 @@ import (
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/controller/work/ledger"
+	"github.com/fettle-dev/fettle/internal/decide/faults"
 	"github.com/fettle-dev/fettle/internal/decide/harm"
 	"github.com/fettle-dev/fettle/internal/decide/nodemeta"
 	"github.com/fettle-dev/fettle/internal/decide/planner"
@@ -102,7 +103,7 @@ func (p *pass) applyOutcome(ctx context.Context, w *view.NodeWright, index int, 
 			Compiled:           w,
 			Slot:               planner.Slot{Compartment: r.Compartment, Batch: int32(a.Batch), Picked: p.admissionTime(w, r)},
 			Order:              order + int32(i),
-			AlreadyUnavailable: p.fleet.Budget != nil && view.IsUnavailable(r.Node),
+			AlreadyUnavailable: p.fleet.Budget != nil && faults.IsUnavailable(r.Node),
 		})
 		p.o.Triggers.Enqueue(r.Node.Name)
 	}
