@@ -115,6 +115,9 @@ func (d Decision) hasIdleWaiter(f *Fleet) bool {
 
 // dueForHandover returns the work that may be released. There is none during a handover, because its successor still waits.
 func dueForHandover(f *Fleet, d Decision) (due []taker) {
+	if !f.hasHandover() {
+		return nil
+	}
 	for t := range d.takers(f) {
 		switch t.handover {
 		case NoHandover:
@@ -127,6 +130,18 @@ func dueForHandover(f *Fleet, d Decision) (due []taker) {
 		}
 	}
 	return due
+}
+
+// hasHandover spares most passes the takers.
+func (f *Fleet) hasHandover() bool {
+	for i := range f.Rollouts {
+		for j := range f.Rollouts[i].Members {
+			if f.Rollouts[i].Members[j].Handover != NoHandover {
+				return true
+			}
+		}
+	}
+	return slices.ContainsFunc(f.Requests, func(r Request) bool { return r.Handover != NoHandover })
 }
 
 // withoutAdmissions returns a copy of the fleet in which the nodes of some work are back in service, and the work is in the queue.

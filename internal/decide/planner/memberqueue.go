@@ -30,8 +30,13 @@ func (a *admitter) admitMembers(r *Rollout, compartments []compartmentState, o *
 		q.left[i].inUse = compartments[i].working > 0
 		ready = append(ready, compartments[i].ready...)
 	}
+	if len(ready) == 0 {
+		return
+	}
 	a.sortMembers(r, ready)
-	q.order = idleFirst{idleWaits: slices.ContainsFunc(r.Members, func(m Member) bool { return m.Unknown && !m.Busy })}
+	for i := range r.Members {
+		q.order.idleWaits = q.order.idleWaits || r.Members[i].Unknown && !r.Members[i].Busy
+	}
 	for _, unit := range byRack(ready, q.rackOf) {
 		wait := q.waitOf(unit)
 		for _, i := range unit {

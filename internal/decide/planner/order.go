@@ -72,6 +72,9 @@ func (a *admitter) precedenceOf(t taker, domainStarted time.Time) precedence {
 
 // sortMembers sorts members into admission order.
 func (a *admitter) sortMembers(r *Rollout, members []int) {
+	if len(members) < 2 {
+		return
+	}
 	started := map[string]time.Time{}
 	if a.oneDomain() && r.Disrupts {
 		for i := range r.Members {

@@ -74,8 +74,11 @@ func (a *admitter) releaseParked(d *Decision) {
 		r := &a.fleet.Rollouts[i]
 		for j := range r.Members {
 			m := &r.Members[j]
+			if m.State != Working {
+				continue
+			}
 			n := &a.fleet.Nodes[m.Node]
-			canRelease := m.State == Working && n.Parking.Yields && n.Parking.Kind == DisruptiveRollout
+			canRelease := n.Parking.Yields && n.Parking.Kind == DisruptiveRollout
 			mustWait := r.Storm != Wait{} || n.NeedsRepair != "" && !m.MayFix
 			if canRelease && mustWait && !n.New {
 				d.Parked[m.Node] = Wait{Reason: PlaceTaken}

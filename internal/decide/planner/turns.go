@@ -154,10 +154,7 @@ func admitInTurn(f Fleet) Decision {
 	return d
 }
 
-// turnWait returns a wait for work that was tried later than admitInTurn allows, and otherwise the zero Wait.
-func (a *admitter) turnWait(t taker, reason Reason) Wait {
-	if a.triedBy != nil && t.queuedAt().After(*a.triedBy) {
-		return Wait{Reason: reason}
-	}
-	return Wait{}
+// hasHadTurn reports whether work was tried later than admitInTurn allows.
+func (a *admitter) hasHadTurn(busy bool, last *Try) bool {
+	return a.triedBy != nil && taker{busy: busy, lastTry: *last}.queuedAt().After(*a.triedBy)
 }
