@@ -20,9 +20,9 @@ func TestFaultOfAGPUOutlivesItsMainboard(t *testing.T) {
 		{HostFault: fettlev1alpha1.HostFault{Reason: "XidFatal", Serial: "1", Remembered: true}},
 		{HostFault: fettlev1alpha1.HostFault{Reason: "HardwareError", Remembered: true}},
 	}}
-	for now, want := range map[statedir.Owner]int{{"os", "board"}: 2, {"os", "new board"}: 1, {"clone", "new board"}: 0} {
+	for now, want := range map[statedir.Owner]int{{MachineID: "os", Hardware: "board"}: 2, {MachineID: "os", Hardware: "new board"}: 1, {MachineID: "clone", Hardware: "new board"}: 0} {
 		dir := t.TempDir()
-		adoptStateDir(dir, statedir.Owner{"os", "board"}, log)
+		adoptStateDir(dir, statedir.Owner{MachineID: "os", Hardware: "board"}, log)
 		if err := statefile.Write(filepath.Join(dir, healthFile), healthStoreFormat, saved); err != nil {
 			t.Fatal(err)
 		}

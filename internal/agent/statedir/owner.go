@@ -26,6 +26,7 @@ type Owner struct {
 	Hardware string `json:"hardware,omitempty"`
 }
 
+// ReadOwner returns the identity of a host.
 func ReadOwner(host *hostfs.Root) Owner {
 	id := identity.Read(host)
 	return Owner{MachineID: id.MachineID, Hardware: id.UUID}

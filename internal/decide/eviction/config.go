@@ -6,6 +6,7 @@ import (
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
 )
 
+// ConfigOf returns the defaults with the settings of a drainConfig, which may be nil.
 func ConfigOf(d *nodewrightv1alpha1.DrainConfig) Config {
 	c := DefaultConfig()
 	if d == nil {

@@ -12,7 +12,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/reasons"
 )
 
-// maxHalted limits Harm.Halted. The newest are kept.
+// maxHalted limits Damage.Halted. The newest are kept.
 const maxHalted = 20
 
 // Content identifies what a spec installs. It has "NAME|VERSION HASH" for each package, and first an item for their number, so that
@@ -115,7 +115,7 @@ func (h *Damage) noteRollback(w *Spec) {
 	h.endInheritedHalt()
 }
 
-// SameHalts reports whether two values of Harm.Halted are equal.
+// SameHalts reports whether two values of Damage.Halted are equal.
 func SameHalts(a, b []Content) bool { return slices.EqualFunc(a, b, slices.Equal) }
 
 // inheritedHalt returns the nodes that are still Unfixed. If they are too few for a halt, it ends that state for good.

@@ -10,7 +10,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/decide/spread"
 )
 
-// FirstDue returns the rule that repairs a node with one lasting fault, or nil. due is as in maintenance.Fault. It ignores the
+// FirstDue returns the rule that repairs a node with one lasting fault, or nil. due is as in faults.Match. It ignores the
 // policy's selector, mode and limits.
 func FirstDue(spec *fettlev1alpha1.RepairPolicySpec, health faults.Health) (rule *fettlev1alpha1.RepairRule, due time.Time) {
 	for i := range spec.Rules {

@@ -43,15 +43,16 @@ func AgentCommandFor(c *fettlev1alpha1.HostCheck) (when string, args []string) {
 	return command.When, args
 }
 
-// treatment is what Maintenances do about the faults of a node.
-type treatment struct {
+// Treatment is what Maintenances do about the faults of a node.
+type Treatment struct {
 	// Failed are the steps that have not cured the node, and pending those that run or will run.
 	Failed, pending []fettlev1alpha1.StepAction
 	// awaitsJobs is true if a repair starts only when the node's jobs have ended.
 	awaitsJobs bool
 }
 
-func TreatmentOf(history []*fettlev1alpha1.Maintenance) (t treatment) {
+// TreatmentOf returns what the Maintenances of a node have tried.
+func TreatmentOf(history []*fettlev1alpha1.Maintenance) (t Treatment) {
 	for i, m := range history {
 		persists := i == len(history)-1 && m.Status.Reason == maintenance.FaultPersists
 		if IsOpen(m) || persists {
@@ -84,12 +85,12 @@ func FailedSteps(m *fettlev1alpha1.Maintenance) (actions []fettlev1alpha1.StepAc
 }
 
 // MayWaitInVain reports whether a repair waits for jobs that a fault may have made hang.
-func (t treatment) MayWaitInVain(reason string) bool {
+func (t Treatment) MayWaitInVain(reason string) bool {
 	return t.awaitsJobs && builtin.Reason(reason).MayHangJobs()
 }
 
 // Advise returns what is left for a person to do about a reason, and how to diagnose it. Either can be empty.
-func (t treatment) Advise(reason string) (action, diagnosis string) {
+func (t Treatment) Advise(reason string) (action, diagnosis string) {
 	r := builtin.Reason(reason)
 	// A reboot also resets the devices and restarts the services.
 	isRemedy := func(step fettlev1alpha1.StepAction) bool {
@@ -108,6 +109,7 @@ func (t treatment) Advise(reason string) (action, diagnosis string) {
 	return reasons.Plain(action), reasons.Plain(r.Diagnosis)
 }
 
+// AdviceFor returns what helps against the wait of a rollout, or "".
 func AdviceFor(w Wait) string {
 	for _, c := range status.Conditions {
 		if advice := AdviceIn(c.Reasons, w.Reason); c.Type == w.Type && advice != "" {

@@ -22,6 +22,7 @@ func EditFleetPolicy(policy *fettlev1alpha1.FleetPolicy, hints Hints) string {
 	return cmp.Or(InValues(policy, "fleetPolicy.spec"), hints.Kubectl("edit", "fleetpolicy", fettlev1alpha1.FleetPolicyName))
 }
 
+// EditRepairPolicy returns how to edit a policy.
 func (o *Objects) EditRepairPolicy(name string, hints Hints) string {
 	policy := Find(o.RepairPolicies, name)
 	if policy == nil {

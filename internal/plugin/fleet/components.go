@@ -105,6 +105,7 @@ const startTime = 2 * time.Minute
 // ReasonStarting marks a part of Fettle that is within its startTime.
 const ReasonStarting = "Starting"
 
+// IsRecent reports whether what began at a time may still be starting.
 func (o *Objects) IsRecent(t time.Time) bool { return o.Now.Sub(t) < startTime }
 
 // IsInstalling reports whether a workload of Fettle has just been created.

@@ -55,10 +55,11 @@ func (d *Downtime) String() string {
 	return "due back by " + Timestamp(d.Deadline) + "; " + d.Work
 }
 
+// Timestamp returns a time in RFC 3339 and UTC.
 func Timestamp(t time.Time) string { return t.UTC().Format(time.RFC3339) }
 
-// lastWork is the work that has a node. Its Reason is empty unless it has planned downtime. The zero value means no work.
-type lastWork struct {
+// LastWork is the work that has a node. Its Reason is empty unless it has planned downtime. The zero value means no work.
+type LastWork struct {
 	Downtime
 	// source is as in Node.
 	source string
@@ -85,7 +86,7 @@ const (
 const readyLag = time.Minute
 
 // downtimeOf returns the planned downtime with a reason that fits the state of the node, or nil if that is over.
-func (w *lastWork) downtimeOf(node *corev1.Node, now time.Time) *Downtime {
+func (w *LastWork) downtimeOf(node *corev1.Node, now time.Time) *Downtime {
 	d := w.Downtime
 	ready := Condition(node, string(corev1.NodeReady))
 	switch {
@@ -105,15 +106,15 @@ func (w *lastWork) downtimeOf(node *corev1.Node, now time.Time) *Downtime {
 }
 
 // isOverdue reports whether the planned downtime has ended.
-func (w *lastWork) isOverdue(now time.Time) bool {
+func (w *LastWork) isOverdue(now time.Time) bool {
 	return !w.Deadline.IsZero() && !now.Before(w.Deadline)
 }
 
 // excuses reports whether the node may be down now.
-func (w *lastWork) excuses(now time.Time) bool { return w.Reason != "" && !w.isOverdue(now) }
+func (w *LastWork) excuses(now time.Time) bool { return w.Reason != "" && !w.isOverdue(now) }
 
 // blame adds the work to the finding of a node that is NotReady or Silent, and that the work does not excuse.
-func (w *lastWork) blame(f Node) Node {
+func (w *LastWork) blame(f Node) Node {
 	wasBack := f.Verdict == NotReady && f.Since.After(w.Deadline)
 	switch {
 	case w.Work == "":
@@ -137,7 +138,7 @@ func (w *lastWork) blame(f Node) Node {
 }
 
 // RolloutWork returns the work of the NodeWright that has an open admission on a node. work may be nil.
-func (o *Objects) RolloutWork(node *corev1.Node, work *fettlev1alpha1.HostWork) (found lastWork) {
+func (o *Objects) RolloutWork(node *corev1.Node, work *fettlev1alpha1.HostWork) (found LastWork) {
 	if work == nil || work.Spec.NodeUID != node.UID {
 		return found
 	}
@@ -162,9 +163,9 @@ func (o *Objects) RolloutWork(node *corev1.Node, work *fettlev1alpha1.HostWork) 
 }
 
 // admittedWork describes a NodeWright's work under an admission. The downtime of an interrupt includes the node's recovery.
-func (o *Objects) admittedWork(nodeWright string, planned *fettlev1alpha1.PlannedWork, progress *fettlev1alpha1.WorkProgress) lastWork {
+func (o *Objects) admittedWork(nodeWright string, planned *fettlev1alpha1.PlannedWork, progress *fettlev1alpha1.WorkProgress) LastWork {
 	a := planned.Admission
-	w := lastWork{source: "nodewright/" + nodeWright, Started: a.Picked.Time}
+	w := LastWork{source: "nodewright/" + nodeWright, Started: a.Picked.Time}
 	w.Work = "NodeWright " + nodeWright
 	interrupted := lastInterrupted(progress, a)
 	if p := cmp.Or(interrupted, currentPackage(progress)); p != nil {
@@ -215,7 +216,7 @@ func lastInterrupted(progress *fettlev1alpha1.WorkProgress, a *fettlev1alpha1.Ad
 }
 
 // MaintenanceWork returns the work of the Maintenance that has a node. A reboot during a hold comes before the hold.
-func (o *Objects) MaintenanceWork(node *corev1.Node, history []*fettlev1alpha1.Maintenance) (found lastWork) {
+func (o *Objects) MaintenanceWork(node *corev1.Node, history []*fettlev1alpha1.Maintenance) (found LastWork) {
 	for _, m := range history {
 		if m.Status.NodeUID != node.UID || !m.Active() && !m.Quarantines() {
 			continue
@@ -228,12 +229,12 @@ func (o *Objects) MaintenanceWork(node *corev1.Node, history []*fettlev1alpha1.M
 }
 
 // waitingWork returns the work of a repair that has only closed its node, and expects it to keep running.
-func waitingWork(node *corev1.Node, history []*fettlev1alpha1.Maintenance) lastWork {
+func waitingWork(node *corev1.Node, history []*fettlev1alpha1.Maintenance) LastWork {
 	m := ClosingRepair(node, history)
 	if m == nil || !expectsRunningNode(m) {
-		return lastWork{}
+		return LastWork{}
 	}
-	return lastWork{Downtime: Downtime{Work: "repair " + m.Name}, source: maintenanceSource(m), Started: m.Status.CloseTime.Time, waits: true}
+	return LastWork{Downtime: Downtime{Work: "repair " + m.Name}, source: maintenanceSource(m), Started: m.Status.CloseTime.Time, waits: true}
 }
 
 var downtimeByAction = map[fettlev1alpha1.StepAction]string{
@@ -241,8 +242,8 @@ var downtimeByAction = map[fettlev1alpha1.StepAction]string{
 	fettlev1alpha1.StepRestartUnits: reasonRestarting,
 }
 
-func (o *Objects) workOf(m *fettlev1alpha1.Maintenance) lastWork {
-	w := lastWork{source: maintenanceSource(m), Started: TimeOf(m.Status.StartTime)}
+func (o *Objects) workOf(m *fettlev1alpha1.Maintenance) LastWork {
+	w := LastWork{source: maintenanceSource(m), Started: TimeOf(m.Status.StartTime)}
 	w.Work = "Maintenance " + m.Name
 	if m.Spec.Repair != nil {
 		w.Work = "repair " + m.Name

@@ -14,6 +14,7 @@ import (
 )
 
 const (
+	// ReasonTaintNotTolerated and ReasonUpgradesStalled are the reasons of a driver that lacks a toleration.
 	ReasonTaintNotTolerated = "TaintNotTolerated"
 	ReasonUpgradesStalled   = "DriverUpgradesStalled"
 	// DaemonSetLink is the kind of the links about drivers and device plugins.
@@ -59,8 +60,8 @@ func (l *Loader) LoadOtherNodes(ctx context.Context, o *Objects, node string) {
 }
 
 // Drivers yields each DaemonSet of a driver with the operator that upgrades it.
-func (o *Objects) Drivers() iter.Seq2[*driverOperator, *appsv1.DaemonSet] {
-	return func(yield func(*driverOperator, *appsv1.DaemonSet) bool) {
+func (o *Objects) Drivers() iter.Seq2[*DriverOperator, *appsv1.DaemonSet] {
+	return func(yield func(*DriverOperator, *appsv1.DaemonSet) bool) {
 		for _, op := range DriverOperators {
 			for i := range o.OtherDaemonSets {
 				if d := &o.OtherDaemonSets[i]; op.upgrades(d) && !yield(op, d) {
@@ -72,7 +73,7 @@ func (o *Objects) Drivers() iter.Seq2[*driverOperator, *appsv1.DaemonSet] {
 }
 
 // Describe returns the effect of a gap on the driver's upgrades.
-func (g *tolerationGap) Describe(op *driverOperator) (reason, message string) {
+func (g *TolerationGap) Describe(op *DriverOperator) (reason, message string) {
 	if !g.StallsUpgrades() {
 		return ReasonTaintNotTolerated, fmt.Sprintf("a taint can stop all driver upgrades of the %s; the driver does not tolerate %s", op.Name, strings.Join(g.Possible, ", "))
 	}

@@ -14,9 +14,9 @@ import (
 	"github.com/fettle-dev/fettle/internal/text"
 )
 
-// driverOperator upgrades a driver with NVIDIA's k8s-operator-libs. That library does nothing on any node while the number of a
+// DriverOperator upgrades a driver with NVIDIA's k8s-operator-libs. That library does nothing on any node while the number of a
 // DaemonSet's pods differs from its desiredNumberScheduled, which leaves out the nodes with a taint that they do not tolerate.
-type driverOperator struct {
+type DriverOperator struct {
 	Name string
 	// group is the API group of the objects that own its DaemonSets.
 	group string
@@ -26,7 +26,8 @@ type driverOperator struct {
 	StateLabel string
 }
 
-var DriverOperators = []*driverOperator{
+// DriverOperators are the operators whose driver DaemonSets are known.
+var DriverOperators = []*DriverOperator{
 	{Name: "GPU Operator", group: "nvidia.com", StateLabel: nodemeta.GPUUpgradeStateLabel, anyLabel: map[string]string{
 		"app":                         "nvidia-driver-daemonset", // ClusterPolicy, also with precompiled drivers
 		"openshift.driver-toolkit":    "true",                    // ClusterPolicy on OpenShift
@@ -36,7 +37,7 @@ var DriverOperators = []*driverOperator{
 }
 
 // upgrades reports whether a DaemonSet runs a driver of the operator.
-func (op *driverOperator) upgrades(d *appsv1.DaemonSet) bool {
+func (op *DriverOperator) upgrades(d *appsv1.DaemonSet) bool {
 	for key, want := range op.anyLabel {
 		if value, found := d.Labels[key]; found && value == want {
 			return strings.HasPrefix(ControllerOf(d).APIVersion, op.group+"/")
@@ -46,17 +47,21 @@ func (op *driverOperator) upgrades(d *appsv1.DaemonSet) bool {
 }
 
 // IsAwaitedBy reports whether the upgrade of a node's driver is pending or unfinished.
-func (op *driverOperator) IsAwaitedBy(node *corev1.Node) bool {
+func (op *DriverOperator) IsAwaitedBy(node *corev1.Node) bool {
 	state := node.Labels[op.StateLabel]
 	return state != "" && state != nodemeta.UpgradeDone
 }
 
+// HasContainer reports whether a DaemonSet has a container with one of the names.
 func HasContainer(d *appsv1.DaemonSet, names ...string) bool {
 	return slices.ContainsFunc(d.Spec.Template.Spec.Containers, func(c corev1.Container) bool { return slices.Contains(names, c.Name) })
 }
 
-// ComputeDomainContainer runs NVIDIA's DRA driver for ComputeDomains. The agent reports its absence as computeDomainDown.
-const ComputeDomainContainer, ComputeDomainDown = "compute-domains", "ComputeDomainDriverDown"
+// ComputeDomainContainer runs NVIDIA's DRA driver for ComputeDomains. The agent reports its absence as ComputeDomainDown.
+const (
+	ComputeDomainContainer = "compute-domains"
+	ComputeDomainDown      = "ComputeDomainDriverDown"
+)
 
 // IsDRAPlugin recognizes the DaemonSet of NVIDIA's DRA driver. Its chart can change the start of the name, and leave out either container.
 func IsDRAPlugin(d *appsv1.DaemonSet) bool {
@@ -116,6 +121,7 @@ func formatToleration(t corev1.Toleration) string {
 	return "{" + fields + "}"
 }
 
+// QualifiedName returns NAMESPACE/NAME.
 func QualifiedName(object metav1.Object) string {
 	return object.GetNamespace() + "/" + object.GetName()
 }

@@ -49,8 +49,8 @@ func (o *Objects) untoleratedTaints(d *appsv1.DaemonSet) []ownTaint {
 	})
 }
 
-// tolerationGap has the taints of Fettle that a DaemonSet does not tolerate on its nodes.
-type tolerationGap struct {
+// TolerationGap has the taints of Fettle that a DaemonSet does not tolerate on its nodes.
+type TolerationGap struct {
 	daemonSet *appsv1.DaemonSet
 	// Possible has the keys of the taints that its nodes have or can get, and present those that they have.
 	Possible, Present []string
@@ -60,8 +60,9 @@ type tolerationGap struct {
 	Fix Action
 }
 
-func (o *Objects) TolerationGapOf(d *appsv1.DaemonSet, nodes []corev1.Node) tolerationGap {
-	gap := tolerationGap{daemonSet: d}
+// TolerationGapOf returns the taints of Fettle that can keep a DaemonSet off the nodes.
+func (o *Objects) TolerationGapOf(d *appsv1.DaemonSet, nodes []corev1.Node) TolerationGap {
+	gap := TolerationGap{daemonSet: d}
 	affinity := nodeaffinity.GetRequiredNodeAffinity(&corev1.Pod{Spec: d.Spec.Template.Spec})
 	var selected []*corev1.Node
 	for i := range nodes {
@@ -95,6 +96,6 @@ func (o *Objects) TolerationGapOf(d *appsv1.DaemonSet, nodes []corev1.Node) tole
 
 // StallsUpgrades reports whether a pod runs on a tainted node. A node that has joined with the taint has none, and stops no upgrade.
 // The count can lag behind the taint, but so does the one that the operator reads.
-func (g *tolerationGap) StallsUpgrades() bool {
+func (g *TolerationGap) StallsUpgrades() bool {
 	return len(g.Tainted) > 0 && g.daemonSet.Status.NumberMisscheduled > 0
 }

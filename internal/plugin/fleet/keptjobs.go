@@ -82,6 +82,7 @@ func (k KeptBy) Advice(node string, hints Hints) Action {
 	return Action{Purpose: "drain a broken node if its job hangs", Command: hints.Drain(node)}
 }
 
+// Drain returns the command that evicts the pods of a node.
 func (h Hints) Drain(node string) string {
 	return h.Kubectl("drain", "--ignore-daemonsets", "--delete-emptydir-data", node)
 }

@@ -32,7 +32,7 @@ func (o *Objects) anyMayBeLockedOut() bool {
 	return false
 }
 
-// AgentFindingWithCause is agentFinding, but names a new ServiceAccount as the cause if the agent has never used it.
+// AgentFindingWithCause is AgentFinding, but names a new ServiceAccount as the cause if the agent has never used it.
 func (o *Objects) AgentFindingWithCause(node *corev1.Node, host *fettlev1alpha1.Host) Node {
 	f := AgentFinding(host)
 	if o.AgentAccount == nil || !mayBeLockedOut(host) {

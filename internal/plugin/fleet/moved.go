@@ -25,6 +25,7 @@ func (l *Loader) LoadFailures(ctx context.Context, o *Objects, node string) {
 	o.OtherFailures = FailuresIn(others)
 }
 
+// FailuresIn returns the failed parts that Maintenances have saved.
 func FailuresIn(all []fettlev1alpha1.Maintenance) (failures []parts.Failure) {
 	for i := range all {
 		failures = append(failures, parts.FailuresOf(&all[i])...)

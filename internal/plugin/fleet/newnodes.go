@@ -9,6 +9,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/decide/status"
 )
 
+// ReasonStartupFailed is the reason of a new node that has not become usable.
 const ReasonStartupFailed = "StartupFailed"
 
 // DeletionAdvice follows a statement that nodes cost money.
@@ -24,4 +25,5 @@ func (o *Objects) HasFailedToStart(node *corev1.Node) bool {
 	return overdue || newnodes.IsTainted(node) || Condition(node, fettlev1alpha1.ConditionQuarantined) != nil
 }
 
+// MultipliesNodes reports whether a rollout waits because its work would make an autoscaler launch further nodes.
 func MultipliesNodes(w Wait) bool { return w.Reason == status.StartupTaintMissing }

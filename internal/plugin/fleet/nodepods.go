@@ -86,11 +86,13 @@ func ShouldMove(pod *corev1.Pod) bool {
 	return len(drain.Plan([]corev1.Pod{*pod}).Left) > 0
 }
 
+// JobOf returns the Job that controls a pod.
 func JobOf(pod *corev1.Pod) (_ types.NamespacedName, owned bool) {
 	owner := ControllerOf(pod)
 	return types.NamespacedName{Namespace: pod.Namespace, Name: owner.Name}, owner.Kind == "Job" && owner.APIVersion == batchv1.SchemeGroupVersion.String()
 }
 
+// ClaimsOf returns the PersistentVolumeClaims of a pod.
 func ClaimsOf(pod *corev1.Pod) (claims []types.NamespacedName) {
 	for i := range pod.Spec.Volumes {
 		if source := pod.Spec.Volumes[i].PersistentVolumeClaim; source != nil {

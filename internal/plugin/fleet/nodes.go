@@ -40,6 +40,7 @@ func (o *Objects) Summarize() []Node {
 	return nodes
 }
 
+// Compare orders verdicts, the worst first.
 func (v Verdict) Compare(other Verdict) int {
 	return cmp.Compare(slices.Index(Verdicts, v), slices.Index(Verdicts, other))
 }
@@ -155,6 +156,7 @@ func (o *Objects) reachFinding(node *corev1.Node, host *fettlev1alpha1.Host) Nod
 	return kubelet
 }
 
+// AgentFinding returns the verdict for an agent that does not report, or the zero Node.
 func AgentFinding(host *fettlev1alpha1.Host) Node {
 	ready := apimeta.FindStatusCondition(host.Status.Conditions, fettlev1alpha1.HostReady)
 	if ready == nil || ready.Status == metav1.ConditionFalse && ready.Reason == fettlev1alpha1.ReasonHostNeverReported {
@@ -177,6 +179,7 @@ func AgentFinding(host *fettlev1alpha1.Host) Node {
 	return n
 }
 
+// HealthFinding returns the verdict of a Host's checks, or the zero Node.
 func HealthFinding(host *fettlev1alpha1.Host) Node {
 	health := host.Status.Health
 	if health == nil || Verdict(health.Status) == Healthy || apimeta.IsStatusConditionPresentAndEqual(host.Status.Conditions, fettlev1alpha1.HostReady, metav1.ConditionUnknown) {
@@ -204,6 +207,7 @@ func checkWith(host *fettlev1alpha1.Host, reason string) fettlev1alpha1.HostChec
 	return fettlev1alpha1.HostCheck{}
 }
 
+// KubeletFinding returns the verdict for a node that is not Ready, or the zero Node.
 func KubeletFinding(node *corev1.Node) Node {
 	switch ready := Condition(node, string(corev1.NodeReady)); {
 	case ready == nil:
@@ -214,6 +218,7 @@ func KubeletFinding(node *corev1.Node) Node {
 	return Node{}
 }
 
+// Condition returns a condition of a node, or nil.
 func Condition(node *corev1.Node, conditionType string) *corev1.NodeCondition {
 	for i := range node.Status.Conditions {
 		if string(node.Status.Conditions[i].Type) == conditionType {
@@ -226,6 +231,7 @@ func Condition(node *corev1.Node, conditionType string) *corev1.NodeCondition {
 // ReasonIgnoredCordoned marks a node that stays out of service until a person acts.
 const ReasonIgnoredCordoned = "IgnoredWhileCordoned"
 
+// WorkFinding returns the verdict of the NodeWrights on a node.
 func (o *Objects) WorkFinding(node *corev1.Node) (n Node) {
 	for i := range o.NodeWrights {
 		nw := &o.NodeWrights[i]
@@ -261,6 +267,7 @@ func StatusOnNode(nw *nodewrightv1alpha1.NodeWright, node *corev1.Node) nodewrig
 	return nodewrightv1alpha1.Status(node.Annotations[nodewrightv1alpha1.StatusKey(nw.Name)])
 }
 
+// ErroringSuffix ends the type of the node condition that shows a NodeWright's failure.
 const ErroringSuffix = "/Erroring"
 
 // erroringCondition returns the node's condition that shows the failure of a NodeWright, if it is True.
@@ -291,6 +298,7 @@ func (o *Objects) taintFinding(node *corev1.Node, host *fettlev1alpha1.Host, pro
 	return n
 }
 
+// ReasonRuleNotMet is the reason of a node that a rule taints, if no fault explains that.
 const ReasonRuleNotMet = "RuleNotMet"
 
 // ruleFinding returns the finding of a rule that taints the node. One for which the agent names a fault comes first.
@@ -346,6 +354,7 @@ func (o *Objects) Owners(node *corev1.Node, t corev1.Taint) (names []string) {
 	return names
 }
 
+// ReasonLeftoverTaint is the reason of a taint that its rule no longer removes.
 const ReasonLeftoverTaint = "LeftoverTaint"
 
 // LeftoverOf returns the name of a bootstrap-only rule that lists a taint but does not remove it, because the node has already
@@ -365,6 +374,7 @@ func (o *Objects) LeftoverOf(node *corev1.Node, t corev1.Taint) string {
 	return ""
 }
 
+// ProblemTaints returns the taints that keep pods off a node because of a problem.
 func (o *Objects) ProblemTaints(node *corev1.Node) []corev1.Taint {
 	return capacity.ProblemTaints(node, func(t corev1.Taint) bool { return o.LeftoverOf(node, t) != "" })
 }
@@ -406,10 +416,12 @@ func Count(n int, noun string) string {
 	return fmt.Sprintf("%d %ss", n, noun)
 }
 
+// IsOverdue reports whether the node has not returned from planned downtime in time.
 func (n *Node) IsOverdue() bool {
 	return n.Reason == reasonRebootOverdue || n.Reason == reasonReturnOverdue
 }
 
+// AnyNode reports whether a node matches.
 func (o *Objects) AnyNode(matches func(*corev1.Node) bool) bool {
 	for i := range o.Nodes {
 		if matches(&o.Nodes[i]) {
@@ -419,6 +431,7 @@ func (o *Objects) AnyNode(matches func(*corev1.Node) bool) bool {
 	return false
 }
 
+// HasTaint reports whether a node has a taint with the same key and effect.
 func HasTaint(node *corev1.Node, taint corev1.Taint) bool {
 	return slices.ContainsFunc(node.Spec.Taints, func(t corev1.Taint) bool { return t.MatchTaint(&taint) })
 }
@@ -445,14 +458,17 @@ func (n *Node) InService() bool {
 	return n.TakesPods && (n.Verdict == Healthy || n.Verdict == Degraded)
 }
 
+// IsFaulty reports whether a check is fatal, or the agent or the kubelet is down.
 func (n *Node) IsFaulty() bool {
 	return slices.Contains([]Verdict{Unhealthy, Silent, NotReady}, n.Verdict)
 }
 
+// RunsAsUnit reports whether the agent runs as a systemd unit.
 func RunsAsUnit(host *fettlev1alpha1.Host) bool {
 	return host.Status.Agent != nil && host.Status.Agent.Mode == "Service"
 }
 
+// Selects reports whether a NodeWright selects a node.
 func Selects(nw *nodewrightv1alpha1.NodeWright, node *corev1.Node) bool {
 	selector, err := metav1.LabelSelectorAsSelector(&nw.Spec.NodeSelectors)
 	return err == nil && selector.Matches(labels.Set(node.Labels))

@@ -64,7 +64,7 @@ type Objects struct {
 	OtherDaemonSetsForbidden bool
 	// OtherNodes are Nodes that are missing from Nodes. Only Loader.LoadOtherNodes sets them.
 	OtherNodes []corev1.Node
-	// NodePods belong to the node that WhyNode explains.
+	// NodePods belong to the node that why.Node explains.
 	NodePods NodePods
 
 	// Unread has the errors of the optional objects that could not be read: workloads, pods, budgets and Leases.

@@ -6,6 +6,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/decide/view"
 )
 
+// ReasonFleetPaused is the reason of the fleet-wide pause.
 const ReasonFleetPaused = string(planner.FleetPaused)
 
 // Pause is the fleet-wide pause.

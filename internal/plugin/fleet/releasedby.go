@@ -42,6 +42,7 @@ func faultKeyPrefix(f fettlev1alpha1.HostFault) string {
 	return fmt.Sprintf("%s%x-", releasedByPrefix, sum[:4])
 }
 
+// FaultKey identifies one occurrence of a fault.
 func FaultKey(f fettlev1alpha1.HostFault) string {
 	return faultKeyPrefix(f) + strconv.FormatInt(f.Start.Unix(), 10)
 }

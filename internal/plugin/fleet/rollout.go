@@ -50,10 +50,12 @@ func (o *Objects) Rollout(name string) (r Rollout, found bool) {
 	return o.RolloutOf(nw), true
 }
 
+// OrderedNodeWrights returns the NodeWrights by priority.
 func (o *Objects) OrderedNodeWrights() []*nodewrightv1alpha1.NodeWright {
 	return slices.SortedFunc(maps.Values(Index(o.NodeWrights)), view.CompareNodeWrights)
 }
 
+// RolloutOf returns the progress of a NodeWright.
 func (o *Objects) RolloutOf(nw *nodewrightv1alpha1.NodeWright) Rollout {
 	r := Rollout{
 		Name: nw.Name, Status: cmp.Or(nw.Status.Status, nodewrightv1alpha1.StatusUnknown), Packages: nw.Status.PackageList,
@@ -138,6 +140,7 @@ func (b Batch) with(w *NodeWork) Batch {
 	return b
 }
 
+// PendingOperations returns the unfinished Operations of a NodeWright.
 func (o *Objects) PendingOperations(nodeWright string) (pending []*fettlev1alpha1.Operation) {
 	for i := range o.Operations {
 		op := &o.Operations[i]

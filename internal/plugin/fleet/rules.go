@@ -12,6 +12,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/decide/taints"
 )
 
+// CompileRules returns the readiness rules as the controller evaluates them.
 func (o *Objects) CompileRules() *taints.Rules {
 	all := make([]*taints.Rule, len(o.Rules))
 	for i := range o.Rules {
@@ -32,12 +33,13 @@ type RuleResult struct {
 	Rule *readinessv1alpha1.NodeReadinessRule
 	// Holds is true if the node has a taint of the rule.
 	Holds bool
-	// Unmet describes the requirements that fail. unmetTypes are the condition types among them.
+	// Unmet describes the requirements that fail. UnmetTypes are the condition types among them.
 	Unmet, UnmetTypes []string
 	// Unreported is true if a required condition is missing or out of date.
 	Unreported bool
 }
 
+// EvaluateRules returns the results of the readiness rules for a node.
 func (o *Objects) EvaluateRules(node *corev1.Node) (results []RuleResult) {
 	record := taints.ReadRecord(node)
 	for i := range o.Rules {

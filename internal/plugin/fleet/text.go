@@ -15,6 +15,7 @@ type Fact struct {
 	Text  string `json:"text"`
 }
 
+// MildChecks maps the statuses of a check that are not fatal to verdicts.
 var MildChecks = map[string]Verdict{"degraded": Degraded, "unknown": Unknown}
 
 // Age returns the time from t to now as kubectl prints it, or "" for the zero time. A host's clock can be ahead.
@@ -33,6 +34,7 @@ func Detail(message string) string {
 	return ": " + message
 }
 
+// FatalFirst returns the checks with the fatal ones first.
 func FatalFirst(checks []fettlev1alpha1.HostCheck) []fettlev1alpha1.HostCheck {
 	var fatal, mild []fettlev1alpha1.HostCheck
 	for _, c := range checks {

@@ -24,7 +24,7 @@ type LongWait struct {
 	Work *fettlev1alpha1.Maintenance
 }
 
-// LongWaits returns a longWait by node. Work that takes turns is not always admitted, but its node keeps MaintenancePlanned.
+// LongWaits returns a LongWait by node. Work that takes turns is not always admitted, but its node keeps MaintenancePlanned.
 func (o *Objects) LongWaits() map[string]LongWait {
 	planned := map[string]time.Time{}
 	for i := range o.Nodes {
@@ -50,7 +50,7 @@ func (o *Objects) LongWaits() map[string]LongWait {
 	return all
 }
 
-// loadAwaitedPods reads the pods of the nodes in longWaits. Errors go to o.Unread.
+// loadAwaitedPods reads the pods of the nodes in LongWaits. Errors go to o.Unread.
 func (l *Loader) loadAwaitedPods(ctx context.Context, o *Objects) {
 	pods, err := l.podsOn(ctx, slices.Sorted(maps.Keys(o.LongWaits())))
 	if err != nil {
@@ -64,6 +64,7 @@ func (l *Loader) loadAwaitedPods(ctx context.Context, o *Objects) {
 	}
 }
 
+// Kind names the kind of work that waits.
 func (w LongWait) Kind() string {
 	switch {
 	case w.Work == nil:

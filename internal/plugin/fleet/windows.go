@@ -30,6 +30,7 @@ func (w Window) String() string {
 	return fmt.Sprintf("open for %s, at least until %s", Count(w.Nodes, "node"), w.Until.UTC().Format(time.RFC3339))
 }
 
+// Calendar returns the windows and freezes.
 func (o *Objects) Calendar() calendar.Calendar {
 	if o.Policy == nil {
 		return calendar.Calendar{}

@@ -48,6 +48,7 @@ func recordGaps(o *fleet.Objects, from time.Time) (oldest time.Time, all []Gap) 
 	return Later(oldest, kept), all
 }
 
+// Later returns the later of two times.
 func Later(a, b time.Time) time.Time {
 	if b.After(a) {
 		return b

@@ -160,6 +160,7 @@ func (n *NodeFaults) addConditions() {
 	}
 }
 
+// AddRepairs adds the node's repairs to the faults that they were for.
 func (n *NodeFaults) AddRepairs() {
 	for _, m := range n.History {
 		if m.Spec.Repair == nil {

@@ -78,7 +78,7 @@ type Rule struct {
 	Tainted  int    `json:"tainted"`
 }
 
-// Of summarizes the StatusParts. Its problems are ordered from causes to effects, and leave out the effects of nodes that are down.
+// Of summarizes the Parts. Its problems are ordered from causes to effects, and leave out the effects of nodes that are down.
 func Of(o *fleet.Objects, hints fleet.Hints) Status {
 	nodes := o.Summarize()
 	s := Status{
@@ -165,6 +165,7 @@ func (o *outage) addRepairs(s *Status, hints fleet.Hints) {
 	s.Problems = append(s.Problems, slices.Concat(keptJobs(o.Objects, hints), unnamedJobs(o.Objects, hints), o.maintenanceProblems(others, hints), windowProblems(o.Objects, hints))...)
 }
 
+// VerdictProblem reports a fleet state other than Normal, or returns nil.
 func VerdictProblem(o *fleet.Objects, hints fleet.Hints) *Problem {
 	if o.Policy == nil || o.Policy.Status.Verdict == "" || o.Policy.Status.Verdict == string(breaker.Normal) {
 		return nil

@@ -197,7 +197,7 @@ func HasHardwareFault(node *corev1.Node) bool {
 func Of(o *fleet.Objects, node, only string, hints fleet.Hints) Ticket {
 	t := Ticket{
 		Node: node, Time: o.Now.UTC().Truncate(time.Second), State: Deleted, Faults: []Incident{}, EarlierFaults: []Incident{},
-		SafeToSwitchOff: fleet.Safety{metav1.ConditionUnknown, "the Node was deleted, so the cluster does not show what runs on the host"},
+		SafeToSwitchOff: fleet.Safety{Status: metav1.ConditionUnknown, Message: "the Node was deleted, so the cluster does not show what runs on the host"},
 	}
 	history := o.HistoryOf(node)
 	health := o.HealthOf(node)
@@ -313,6 +313,7 @@ func incidentOf(o *fleet.Objects, m *fettlev1alpha1.Maintenance, health faults.H
 	return in
 }
 
+// SubjectsOf returns the subjects of all checks.
 func SubjectsOf(checks []fettlev1alpha1.HostCheck) (subjects []string) {
 	for i := range checks {
 		subjects = append(subjects, checks[i].Subjects...)
@@ -366,19 +367,19 @@ func addHandover(o *fleet.Objects, t *Ticket, node *corev1.Node, history []*fett
 	}
 	switch {
 	case !node.Spec.Unschedulable:
-		t.SafeToSwitchOff = fleet.Safety{metav1.ConditionFalse, describeUncordoned(o, node)}
+		t.SafeToSwitchOff = fleet.Safety{Status: metav1.ConditionFalse, Message: describeUncordoned(o, node)}
 	case len(quarantines) > 0:
 		t.SafeToSwitchOff = fleet.LeastSafe(quarantines)
 	case len(active) == 1 && maintenance.IsOnHold(active[0]):
-		t.SafeToSwitchOff = fleet.Safety{metav1.ConditionTrue, "the node is drained and on hold"}
+		t.SafeToSwitchOff = fleet.Safety{Status: metav1.ConditionTrue, Message: "the node is drained and on hold"}
 		if left := maintenance.DescribePodsLeft(active[0]); left != "" {
-			t.SafeToSwitchOff = fleet.Safety{metav1.ConditionFalse, left}
+			t.SafeToSwitchOff = fleet.Safety{Status: metav1.ConditionFalse, Message: left}
 		}
 	case working != nil:
 		m := fleet.SummarizeMaintenance(working)
-		t.SafeToSwitchOff = fleet.Safety{metav1.ConditionFalse, "Maintenance " + m.Name + " is " + m.State() + fleet.Detail(m.Detail())}
+		t.SafeToSwitchOff = fleet.Safety{Status: metav1.ConditionFalse, Message: "Maintenance " + m.Name + " is " + m.State() + fleet.Detail(m.Detail())}
 	default:
-		t.SafeToSwitchOff = fleet.Safety{metav1.ConditionUnknown, "the node is cordoned, but pods can remain on it"}
+		t.SafeToSwitchOff = fleet.Safety{Status: metav1.ConditionUnknown, Message: "the node is cordoned, but pods can remain on it"}
 	}
 	if len(quarantines) > 0 || slices.ContainsFunc(active, maintenance.Holds) {
 		t.ReturnCommand = hints.Plugin("release", node.Name, "--wait")

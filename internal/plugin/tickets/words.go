@@ -84,12 +84,12 @@ func (t *Ticket) NoTask() string {
 func (t *Ticket) HostFacts() []fleet.Fact {
 	at := t.Location
 	return slices.DeleteFunc([]fleet.Fact{
-		{"Provider ID", t.ProviderID},
-		{"System", strings.TrimSpace(t.System.Vendor + " " + t.System.Model)},
-		{"System serial", cmp.Or(t.System.Serial, "unknown")},
-		{"Location", text.Join(", ", text.Prefixed("chassis ", at.Chassis), text.Prefixed("tray ", at.Tray), text.Prefixed("slot ", at.Slot))},
-		{"Clique", at.Clique},
-		{"Versions", text.Join(", ", text.Prefixed("BIOS ", t.System.BIOSVersion), text.Prefixed("kernel ", t.KernelVersion), text.Prefixed("GPU driver ", t.GPUDriver))},
+		{Label: "Provider ID", Text: t.ProviderID},
+		{Label: "System", Text: strings.TrimSpace(t.System.Vendor + " " + t.System.Model)},
+		{Label: "System serial", Text: cmp.Or(t.System.Serial, "unknown")},
+		{Label: "Location", Text: text.Join(", ", text.Prefixed("chassis ", at.Chassis), text.Prefixed("tray ", at.Tray), text.Prefixed("slot ", at.Slot))},
+		{Label: "Clique", Text: at.Clique},
+		{Label: "Versions", Text: text.Join(", ", text.Prefixed("BIOS ", t.System.BIOSVersion), text.Prefixed("kernel ", t.KernelVersion), text.Prefixed("GPU driver ", t.GPUDriver))},
 	}, func(f fleet.Fact) bool { return f.Text == "" })
 }
 
@@ -197,10 +197,10 @@ func (r *RackTicket) NextSteps() []NextStep {
 // Facts returns what is the same for all nodes of the ticket.
 func (r *RackTicket) Facts() []fleet.Fact {
 	return slices.DeleteFunc([]fleet.Fact{
-		{"Action", r.Action},
-		{"Fault", text.Join(", ", r.Reasons...)},
-		{"Began", fleet.Timestamp(r.Since)},
-		{"Safe to switch off", r.CountSafe() + " nodes in this ticket"},
-		{"Warning", text.Prefixed("the rack has other nodes, which can run jobs: ", text.Join(", ", r.OtherNodes...))},
+		{Label: "Action", Text: r.Action},
+		{Label: "Fault", Text: text.Join(", ", r.Reasons...)},
+		{Label: "Began", Text: fleet.Timestamp(r.Since)},
+		{Label: "Safe to switch off", Text: r.CountSafe() + " nodes in this ticket"},
+		{Label: "Warning", Text: text.Prefixed("the rack has other nodes, which can run jobs: ", text.Join(", ", r.OtherNodes...))},
 	}, func(f fleet.Fact) bool { return f.Text == "" })
 }

@@ -71,7 +71,7 @@ func repairFindings(t *tickets.Ticket) (findings []Finding) {
 		in := &t.Faults[i]
 		checks = append(checks, in.Checks...)
 		if m := in.Maintenance; m != nil && m.Open && !m.Quarantines() {
-			faults = append(faults, tickets.OpenFault{in.Reason, in.Parts, tickets.SubjectsOf(in.Checks)})
+			faults = append(faults, tickets.OpenFault{Reason: in.Reason, Parts: in.Parts, Subjects: tickets.SubjectsOf(in.Checks)})
 		}
 	}
 	for _, f := range faults {
@@ -107,7 +107,7 @@ func checkFinding(c *fettlev1alpha1.HostCheck, faulty []fettlev1alpha1.Part) Fin
 	}
 	for _, p := range faulty {
 		place := text.Join(", ", p.Model, p.Name, p.Address, text.Prefixed("slot ", p.Slot))
-		f.Parts = append(f.Parts, fleet.Fact{parts.Noun(p.Kind), text.Join("\n", place, cmp.Or(text.Prefixed("serial ", p.Serial), p.UUID))})
+		f.Parts = append(f.Parts, fleet.Fact{Label: parts.Noun(p.Kind), Text: text.Join("\n", place, cmp.Or(text.Prefixed("serial ", p.Serial), p.UUID))})
 	}
 	return f
 }
@@ -160,7 +160,7 @@ func (l *Link) causes(n *fleet.Node) bool {
 func progress(o *fleet.Objects, n *fleet.Node, why *Explanation, t *tickets.Ticket) (facts []fleet.Fact) {
 	add := func(label, value string) {
 		if value != "" {
-			facts = append(facts, fleet.Fact{label, value})
+			facts = append(facts, fleet.Fact{Label: label, Text: value})
 		}
 	}
 	first := func(kind string) string {

@@ -193,7 +193,7 @@ func (e *nodeExplainer) explainPlannedWaits() bool {
 	var wait planner.Wait
 	if i := slices.IndexFunc(e.history, blocksRollouts); i >= 0 {
 		wait = planner.Wait{Reason: planner.MaintenanceOpen, Detail: e.history[i].Name}
-	} else if closed := closedWindows(e.explainer.Objects, e.node); closed != "" && !slices.ContainsFunc(e.node.Spec.Taints, capacity.IsRuntimeRequired) {
+	} else if closed := closedWindows(e.Objects, e.node); closed != "" && !slices.ContainsFunc(e.node.Spec.Taints, capacity.IsRuntimeRequired) {
 		wait = planner.Wait{Reason: planner.WindowClosed, Detail: closed}
 	}
 	if wait.Reason != "" {

@@ -18,7 +18,7 @@ func TestShortWhy(t *testing.T) {
 		"no check explains a condition": {texts{fleettest.Tainted, fleettest.NetworkDown}, texts{"condition fettle.dev/NetworkReady", "requires", "set by rule net"}},
 		"condition of another reporter": {texts{fleettest.CNIFails, fleettest.Tainted, `rules: [{spec: {conditions: [{type: X}]}}]`, `nodes: [{status: {conditions: [{}, {type: X, status: "False", message: broken}]}}]`},
 			texts{"False: broken", "requires X"}},
-		"running repair": {texts{fleettest.GPULost, fleettest.Tainted, fleettest.GpuLostTaint, fleettest.RepairPolicy, fleettest.Requested, fleettest.AsRepair, fleettest.Started, fleettest.OwnCordon},
+		"running repair": {texts{fleettest.GPULost, fleettest.Tainted, fleettest.GPULostTaint, fleettest.RepairPolicy, fleettest.Requested, fleettest.AsRepair, fleettest.Started, fleettest.OwnCordon},
 			texts{"GPULost", "maintenance", "Working", "kubectl fettle wait a", "!\ncordon", "!\ntaint", "!\nrule", "!\ncondition"}},
 		"request":                {texts{fleettest.Requested, fleettest.Started, fleettest.OwnCordon}, texts{"Working", "firmware"}},
 		"quarantine":             {fleettest.InQuarantine(fleettest.Emptied), texts{"GPULost", "reboot: NotVerified", "kubectl fettle ticket a", "!\nfault", "!fettle release"}},

@@ -66,7 +66,7 @@ func TestWorkloadOfAFaultIsNamed(t *testing.T) {
 			why, _ := Node(o, "a", fleet.Hints{})
 			line := test.current + " had the GPU during GPULost on g0"
 			facts := BriefOf(o, &o.Summarize()[0], &why).Progress
-			if want := test.current != ""; strings.Contains(why.flat(), line) != want || slices.Contains(facts, fleet.Fact{"Workload", line}) != want {
+			if want := test.current != ""; strings.Contains(why.flat(), line) != want || slices.Contains(facts, fleet.Fact{Label: "Workload", Text: line}) != want {
 				t.Errorf("the brief has %v, and why is %s", facts, why.flat())
 			}
 		})

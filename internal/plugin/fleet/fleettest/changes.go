@@ -9,10 +9,12 @@ import (
 	"github.com/fettle-dev/fettle/internal/plugin/roles"
 )
 
+// Reporting returns a change in which the Host has failing checks.
 func Reporting(checks string) string {
 	return `hosts: [{status: {health: {status: Unhealthy, checks: [` + checks + `]}}}]`
 }
 
+// Recording returns a change in which the Host has a record of faults.
 func Recording(faults string) string { return `hosts: [{status: {faults: [` + faults + `]}}]` }
 
 // Changes of the healthy cluster as Kubernetes and the controller make them while the node a is down. The node b stays up.
@@ -48,18 +50,22 @@ const (
 	MuchLater     = `{now: "2026-01-01T12:40:00Z", leader: {spec: {renewTime: "2026-01-01T12:39:59.000000Z"}}}`
 )
 
+// DriverOf returns a change that adds the driver DaemonSet of an operator.
 func DriverOf(group, kind, name, label string) string {
 	return fmt.Sprintf(`otherDaemonSets: [{metadata: {namespace: ns, name: driver, labels: {%s},
   ownerReferences: [{apiVersion: %s/v1, kind: %s, name: %s, controller: true}]}, spec: {template: {spec: {nodeSelector: {pool: gpu}}}}}]`, label, group, kind, name)
 }
 
+// DriverSpec returns a change of that DaemonSet's pod template.
 func DriverSpec(fields string) string {
 	return `otherDaemonSets: [{spec: {template: {spec: {` + fields + `}}}}]`
 }
 
+// GPUDriver adds the driver of the GPU Operator.
 var GPUDriver = DriverOf("nvidia.com", "ClusterPolicy", "cp", "app: nvidia-driver-daemonset")
 
 const (
+	// DRAPlugin adds NVIDIA's DRA driver. The other changes concern such DaemonSets too.
 	DRAPlugin    = `otherDaemonSets: [{metadata: {namespace: ns, name: dra-driver-nvidia-gpu-kubelet-plugin}, spec: {template: {spec: {containers: [{name: gpus}]}}}}]`
 	StoppedDRA   = `hosts: [{status: {stoppedDRADriver: gpu.nvidia.com}}]`
 	Misscheduled = `otherDaemonSets: [{status: {numberMisscheduled: 1}}]`
@@ -74,6 +80,7 @@ const (
   start: "2026-01-01T11:45:00Z", end: "2026-01-01T11:55:00Z", endedBy: Rebooted}]}}]`
 )
 
+// WithEntry returns a change of the Host's first recorded fault.
 func WithEntry(fields string) string { return `hosts: [{status: {faults: [{` + fields + `}]}}]` }
 
 // ReaderWith returns the hints for a user who has only these roles.
@@ -83,6 +90,7 @@ func ReaderWith(has ...string) fleet.Hints {
 	return h
 }
 
+// Now is the time of the healthy cluster.
 var Now = time.Date(2026, 1, 1, 12, 0, 0, 0, time.UTC)
 
 // Changes of the healthy cluster that concern maintenance.
@@ -105,6 +113,7 @@ const (
 	Frozen    = `policy: {spec: {freezes: [{name: f, from: "2026-01-01T00:00:00Z", until: "2026-01-02T00:00:00Z"}]}}`
 )
 
+// WaitsWith returns a change in which the Maintenance waits.
 func WaitsWith(phase, reason, message string) string {
 	return fmt.Sprintf(`maintenances: [{status: {phase: %s, waitingFor: {reason: %s, message: %q}}}]`, phase, reason, message)
 }
@@ -137,6 +146,7 @@ func InQuarantine(more ...string) []string {
 	return append([]string{WithHardware, GPULost, NamesGPU, RepairPolicy, Requested, AsRepair, WithTrigger, Started, Ended, Isolated, OwnCordon}, more...)
 }
 
+// RememberedXid is a change in which the agent remembers a fatal Xid.
 const RememberedXid = `hosts: [{status: {faults: [{check: gpu-xid, reason: XidFatal, part: "0000:1b:00.0", serial: S1, class: Broken,
   start: "2026-01-01T10:00:00Z", remembered: true, releaseID: r1}], hardware: {gpus: [{devices: [{address: "0000:1b:00.0", serial: S1}]}]}}}]`
 
@@ -152,17 +162,21 @@ const (
 	TenPercent = `policy: {spec: {disruption: {maxUnavailable: 10%}}}`
 )
 
+// ClosedFor returns the changes for a repair that has cordoned its node, and waits for a reason.
 func ClosedFor(reason string, more ...string) []string {
 	return append([]string{GPULost, RepairPolicy, Requested, AsRepair, WithTrigger, closedAt, OwnCordon, WaitsWith("Waiting", reason, "ns/job")}, more...)
 }
 
+// LongDead is a change in which the kubelet has been silent for 30 minutes.
 const LongDead = `nodes: [{status: {conditions: [{status: Unknown, reason: NodeStatusUnknown, lastTransitionTime: "2026-01-01T11:30:00Z"}]}}]`
 
+// FailingCheck returns a change in which one check fails.
 func FailingCheck(check, reason string) string {
 	return fmt.Sprintf(`hosts: [{status: {health: {status: Degraded, checks: [{check: %q, reason: %s}]}}}]`, check, reason)
 }
 
 const (
+	// CNIFails is a change in which the CNI check fails.
 	CNIFails     = `hosts: [{status: {health: {status: Degraded, reason: CNIConfigMissing, checks: [{check: cni, status: degraded, reason: CNIConfigMissing}]}}}]`
-	GpuLostTaint = `nodes: [{status: {conditions: [{}, {status: "False", reason: GPULost}]}}]`
+	GPULostTaint = `nodes: [{status: {conditions: [{}, {status: "False", reason: GPULost}]}}]`
 )

@@ -11,6 +11,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/plugin/fleet"
 )
 
+// Hints are those of a user with all roles.
 var Hints = fleet.Hints{Program: "kubectl fettle"}
 
 // healthy is a cluster with the node a, a rule that it meets, and a NodeWright that is complete.
@@ -83,6 +84,7 @@ func InOrder(t *testing.T, got string, texts ...string) {
 	}
 }
 
+// AsJSON returns a value as JSON.
 func AsJSON(t *testing.T, value any) string {
 	t.Helper()
 	encoded, err := json.Marshal(value)
