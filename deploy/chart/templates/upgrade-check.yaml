@@ -12,13 +12,13 @@ RepairPolicy:
     now: quarantine.drain evicts the jobs of a broken node, unless its rule has finishJobs, and such a rule obeys a freeze
   limits.storm:
     same: [false, null, {}, {cooldown: 10m}, {cooldown: 10m0s}]
-    now: a fault on more than 20% of a pool is a storm, in which only nodes without jobs are repaired, and no rule is paused
+    now: a fault that spreads fast over more than 20% of a pool is a storm, in which only nodes without jobs are repaired, and no rule is paused
   limits.haltAfterFailures:
     same: [false, null]
     now: an urgent rule halts when it has harmed three nodes in a row, and a repair that only cures nothing does not count
   limits.maxQuarantined:
     same: [false, null]
-    now: one fault closes at most 20% of a pool, and the number of quarantined nodes halts nothing
+    now: one fault closes at most half of a pool, and the number of quarantined nodes halts nothing
 FleetPolicy:
   disruption.soundNodesOnly:
     same: [true]

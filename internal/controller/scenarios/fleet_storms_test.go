@@ -204,3 +204,37 @@ func TestFleetClosesAFourthWornGPUButNoStorm(t *testing.T) {
 		g.after(time.Hour, g.closed().number(6), g.tainted().number(6), g.evicted().none(), g.stormsNumber(1))
 	})
 }
+
+func TestFleetFindsAStormOnNodesThatHadTheFaultBefore(t *testing.T) {
+	t.Parallel()
+	tier.Integration(t)
+	fleetSetup{gpuNodes: 16}.run(t, func(g *gpuFleet) {
+		for i := range 4 {
+			g.failUntilReboot(lostGPU, i)
+			g.after(25*time.Hour, g.closed().none())
+		}
+		g.startJobs(g.all()...)
+		for i := range 6 {
+			g.fail(lostGPU, i)
+			g.after(11 * time.Minute)
+		}
+		g.after(4*time.Hour, g.closed().number(3), g.evicted().atMost(3), g.stormsNumber(1))
+	})
+}
+
+func TestFleetClosesNoFurtherNodeWhenAStormFlaps(t *testing.T) {
+	t.Parallel()
+	tier.Integration(t)
+	fleetSetup{gpuNodes: 16}.run(t, func(g *gpuFleet) {
+		g.startJobs(g.all()...)
+		g.fail(failedRemap, g.all()...)
+		g.after(26*time.Hour, g.closed().number(3))
+		open := g.open().list()
+		for range 2 {
+			g.endFault(failedRemap, open...)
+			g.after(20 * time.Minute)
+			g.fail(failedRemap, open...)
+			g.after(time.Hour, g.closed().number(3))
+		}
+	})
+}

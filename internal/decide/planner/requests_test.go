@@ -136,3 +136,21 @@ func TestUrgentRequestPassesTheBudgetOnlyBesideARepair(t *testing.T) {
 		}
 	}
 }
+
+func TestRequestThatWaitsForItsRackLeavesItsNodeToTheRepair(t *testing.T) {
+	d := planner.Admit(planner.Fleet{
+		Budget: &planner.Budget{Max: 1, MaxRacks: 1, RackSizes: map[string]int{"a": 2, "b": 2}},
+		Nodes: []planner.Node{
+			{Name: "a0", Rack: "a", Faulty: true, Tainted: true}, {Name: "a1", Rack: "a"},
+			{Name: "b0", Rack: "b", Unavailable: true}, {Name: "b1", Rack: "b", Unavailable: true},
+		},
+		Requests: []planner.Request{
+			{Name: "repair", Kind: planner.UrgentRepair, FinishesJobs: true},
+			{Name: "reboot-a0", Kind: planner.UrgentRequest, Bulk: true, RackCause: "update"},
+			{Name: "reboot-a1", Node: 1, Kind: planner.UrgentRequest, Bulk: true, RackCause: "update"},
+		},
+	})
+	if d.Requests[0] != (planner.Wait{}) || d.Requests[1].Reason != planner.BudgetSpent {
+		t.Errorf("the repair and the reboots wait for %+v", d.Requests)
+	}
+}

@@ -2,7 +2,6 @@ package repair
 
 import (
 	"slices"
-	"time"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/decide/maintenance"
@@ -34,7 +33,7 @@ func (e *evaluation) countInPool(n *Node) {
 	history := e.History[n.Node.Name]
 	isNew := func(m *fettlev1alpha1.Maintenance) bool { return maintenance.IsUrgentRepair(m) && m.Status.Phase == "" }
 	if _, closed := maintenance.ClosedByFault(n.Health, history); closed || slices.ContainsFunc(history, isNew) {
-		p.closed.Add(rack, time.Time{})
+		p.closed.Add(rack, spread.Start{})
 	}
 	e.pools[n.GPUPool] = p
 }

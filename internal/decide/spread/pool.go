@@ -36,11 +36,3 @@ func listsGPUs(resources corev1.ResourceList) bool {
 func Counts(began, takenOut time.Time) bool {
 	return takenOut.IsZero() || began.Before(takenOut)
 }
-
-// Earliest returns the earlier of two starts of a fault. A zero one is unknown.
-func Earliest(a, b time.Time) time.Time {
-	if a.IsZero() || !b.IsZero() && b.Before(a) {
-		return b
-	}
-	return a
-}

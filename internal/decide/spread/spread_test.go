@@ -12,7 +12,7 @@ type inRacks map[string]int
 func (r inRacks) tally() (t Tally) {
 	for rack, count := range r {
 		for range count {
-			t.Add(rack, time.Time{})
+			t.Add(rack, Start{})
 		}
 	}
 	return t
@@ -47,12 +47,28 @@ func TestStormIsAFaultThatSpreadsFast(t *testing.T) {
 	} {
 		var tally Tally
 		for _, start := range tc.starts {
-			tally.Add("", start)
+			tally.Add("", Start{start, start})
 		}
-		tally.Add("", first.Add(-day))
-		tally.Remove("", first.Add(-day))
+		tally.Add("", Start{first, first.Add(-day)})
+		tally.Remove("", Start{first, first.Add(-day)})
 		if limit, storm := tally.Limit(tc.pool), tally.IsStorm(tc.pool); limit != tc.limit || storm != (len(tc.starts) > limit) {
 			t.Errorf("%s: got the limit %d and storm=%t, want %d", name, limit, storm, tc.limit)
+		}
+	}
+}
+
+func TestFaultMustBeSlowByBothOfItsStarts(t *testing.T) {
+	day := func(n int) time.Time { return time.Date(2026, time.March, n, 0, 0, 0, 0, time.UTC) }
+	for name, startOn := range map[string]func(node int) Start{
+		"it returns at once on nodes that had it on different days": func(node int) Start { return Start{day(30), day(1 + 2*node)} },
+		"it began at once, and flaps on different days":             func(node int) Start { return Start{day(1 + 2*node), day(1)} },
+	} {
+		var tally Tally
+		for node := range 8 {
+			tally.Add("", startOn(node))
+		}
+		if limit := tally.Limit(16); limit != Few || !tally.IsStorm(16) {
+			t.Errorf("%s: got the limit %d, want a storm with %d", name, limit, Few)
 		}
 	}
 }

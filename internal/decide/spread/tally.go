@@ -3,52 +3,38 @@ package spread
 import (
 	"maps"
 	"slices"
-	"time"
 )
-
-// slowTime is the time in which a fault may close Few nodes beyond its share.
-const slowTime = 24 * time.Hour
 
 // Tally counts the nodes of a pool that have one fault. The zero value has none.
 type Tally struct {
 	total int
 	// racks counts the nodes by the result of racks.Of.
-	racks map[string]int
-	// starts has the known starts of the fault in Unix seconds, sorted.
-	starts []int64
+	racks          map[string]int
+	present, first timeline
 }
 
-// Add counts a node. start is when the fault first began on it. A zero start is unknown, and counts as the newest.
-func (t *Tally) Add(rack string, start time.Time) {
+// Add counts a node.
+func (t *Tally) Add(rack string, start Start) {
 	if t.racks == nil {
 		t.racks = map[string]int{}
 	}
 	t.total++
 	t.racks[rack]++
-	if !start.IsZero() {
-		t.starts = slices.Insert(t.starts, t.after(start), start.Unix())
-	}
+	t.present.add(start.Present)
+	t.first.add(start.First)
 }
 
 // Remove undoes a call of Add with the same arguments.
-func (t *Tally) Remove(rack string, start time.Time) {
+func (t *Tally) Remove(rack string, start Start) {
 	t.total--
 	t.racks[rack]--
-	if !start.IsZero() {
-		end := t.after(start)
-		t.starts = slices.Delete(t.starts, end-1, end)
-	}
-}
-
-// after returns the index of the first later start.
-func (t Tally) after(start time.Time) int {
-	at, _ := slices.BinarySearch(t.starts, start.Unix()+1)
-	return at
+	t.present.remove(start.Present)
+	t.first.remove(start.First)
 }
 
 // Clone returns an independent copy.
 func (t Tally) Clone() Tally {
-	return Tally{t.total, maps.Clone(t.racks), slices.Clone(t.starts)}
+	return Tally{t.total, maps.Clone(t.racks), slices.Clone(t.present), slices.Clone(t.first)}
 }
 
 // Total returns the number of nodes.
@@ -68,22 +54,14 @@ func (t Tally) IsStorm(pool int) bool {
 	return t.total > t.places(pool) && (t.total >= pool || !t.isOfOneRack(pool))
 }
 
-// places returns the share of the pool, and a place for each further node up to the first that the fault has reached too fast.
+// places returns the share of the pool, and a place for each further node up to the first that the fault has reached too fast. By
+// its present starts alone, a storm that flaps would look slow. By its first starts alone, so would one on nodes that had the fault before.
 func (t Tally) places(pool int) int {
 	places := share(pool)
-	for places < min(t.total, half(pool)) && t.isSlow(places) {
+	for places < min(t.total, half(pool)) && t.present.isSlow(places) && t.first.isSlow(places) {
 		places++
 	}
 	return places
-}
-
-// isSlow reports whether the fault began on fewer than Few nodes in the slowTime before the one at an index of starts.
-func (t Tally) isSlow(node int) bool {
-	newest := len(t.starts) - 1
-	if node-Few > newest {
-		return false
-	}
-	return t.starts[min(node, newest)]-t.starts[node-Few] > int64(slowTime.Seconds())
 }
 
 // isOfOneRack reports whether only stray nodes have the fault outside one rack. It does not ask how much of the rack is faulty,

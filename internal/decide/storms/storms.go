@@ -13,7 +13,6 @@ import (
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/decide/faults"
-	"github.com/fettle-dev/fettle/internal/decide/hoststatus"
 	"github.com/fettle-dev/fettle/internal/decide/maintenance"
 	"github.com/fettle-dev/fettle/internal/decide/planner"
 	"github.com/fettle-dev/fettle/internal/decide/racks"
@@ -48,10 +47,9 @@ func (s Storm) First() time.Time {
 	return slices.MinFunc(slices.Collect(maps.Values(s.Began)), time.Time.Compare)
 }
 
-// FirstStart returns when a fault first began on a node, or zero. A reboot or a flapping check makes its onset look newer.
-func FirstStart(h faults.Health, o faults.Onset) time.Time {
-	recorded := spread.Earliest(hoststatus.FirstStart(h.Host, o.Check, o.Reason), taints.TaintedSince(h.Node, o.Check, o.Reason))
-	return spread.Earliest(o.Since, recorded)
+// StartOf returns when a fault began on a node. A reboot makes its onset look newer.
+func StartOf(h faults.Health, o faults.Onset) spread.Start {
+	return spread.StartOf(h.Host, o.Check, o.Reason, spread.Earliest(o.Since, taints.TaintedSince(h.Node, o.Check, o.Reason)))
 }
 
 // Find returns the storms of the whole fleet.
@@ -95,7 +93,7 @@ func (f Fleet) stormSince(fault faults.Fault, began map[int]time.Time, pool int)
 	var tally spread.Tally
 	for _, i := range nodes {
 		node := f.Nodes[i]
-		tally.Add(racks.Of(node), FirstStart(faults.Of(node, f.Host(node.Name)), faults.Onset{Fault: fault, Since: began[i]}))
+		tally.Add(racks.Of(node), StartOf(faults.Of(node, f.Host(node.Name)), faults.Onset{Fault: fault, Since: began[i]}))
 		if tally.IsStorm(pool) {
 			return began[i], true
 		}
@@ -129,7 +127,7 @@ func (f Fleet) openFaults(node *corev1.Node) (all []faults.Onset) {
 
 // OfDevicePlugin reports whether a fault is a storm that keeps GPUs from pods. Find omits it, because it closes no node.
 // starts has its beginning on each node.
-func OfDevicePlugin(f Fleet, fault faults.Fault, starts []time.Time) bool {
+func OfDevicePlugin(f Fleet, fault faults.Fault, starts []spread.Start) bool {
 	if !builtin.Reason(fault.Reason).WithholdsGPUs {
 		return false
 	}

@@ -49,9 +49,8 @@ const (
 // faultClaim is a node that uses a slot of a fault, or waits for one.
 type faultClaim struct {
 	spread.Claim
-	fault Fault
-	// first is when the fault first began, or zero.
-	first  time.Time
+	fault  Fault
+	start  spread.Start
 	rack   string
 	holder holder
 	// fails is true if the node fails the rule for the fault. Otherwise only a repair or another rule closes it for that.
@@ -71,7 +70,7 @@ func addClaim(claims []*faultClaim, c faultClaim) []*faultClaim {
 		return append(claims, &c)
 	}
 	known.holder = min(known.holder, c.holder)
-	known.first = spread.Earliest(known.first, c.first)
+	known.start = known.start.Earliest(c.start)
 	return claims
 }
 
@@ -87,7 +86,8 @@ func findClaim(claims []*faultClaim, f Fault) *faultClaim {
 func (r *Rule) claims(node *corev1.Node, observed Observed) (claims []*faultClaim) {
 	recorded := readTaintedFor(node)
 	add := func(f datedFault, by holder, fails bool) {
-		claims = addClaim(claims, faultClaim{Claim: spreadClaim(node, observed.Health, f.since), fault: f.Fault, first: f.First, holder: by, fails: fails})
+		start := spread.StartOf(observed.Health.Host, f.Check, f.Reason, f.Began)
+		claims = addClaim(claims, faultClaim{Claim: spreadClaim(node, observed.Health, f.since), fault: f.Fault, start: start, holder: by, fails: fails})
 	}
 	if r.Selects(node) && !r.Completed(node) && !r.Fulfilled(node, observed) {
 		by := noRule
@@ -107,7 +107,7 @@ func (r *Rule) claims(node *corev1.Node, observed Observed) (claims []*faultClai
 	for _, m := range observed.Health.Repairs {
 		if trigger := m.Status.Trigger; trigger != nil && spread.Counts(trigger.Since.Time, observed.Health.TakenOut) {
 			f := datedFault{Fault: faultOf(trigger), since: trigger.Since.Time}
-			f.First = f.firstStart(observed.Health, recorded)
+			f.Began = f.began(observed.Health, recorded)
 			add(f, noRule, false)
 		}
 	}
@@ -209,7 +209,7 @@ func (p *faultPool) enqueue(n *faultyNode) {
 		p.queues[c.fault] = slices.Insert(p.queues[c.fault], at, c)
 		for fault, tally := range p.tallies {
 			if fault.matches(c.fault) {
-				tally.Add(c.rack, c.first)
+				tally.Add(c.rack, c.start)
 			}
 		}
 	}
@@ -221,7 +221,7 @@ func (p *faultPool) count(f Fault) *spread.Tally {
 	for fault, queue := range p.queues {
 		if fault.matches(f) {
 			for _, c := range queue {
-				tally.Add(c.rack, c.first)
+				tally.Add(c.rack, c.start)
 			}
 		}
 	}
@@ -234,7 +234,7 @@ func (p *faultPool) dequeue(n *faultyNode) {
 		p.queues[c.fault] = slices.Delete(p.queues[c.fault], at, at+1)
 		for fault, tally := range p.tallies {
 			if fault.matches(c.fault) {
-				tally.Remove(c.rack, c.first)
+				tally.Remove(c.rack, c.start)
 			}
 		}
 		if len(p.queues[c.fault]) == 0 {

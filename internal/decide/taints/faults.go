@@ -10,7 +10,6 @@ import (
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	readinessv1alpha1 "github.com/fettle-dev/fettle/api/readiness/v1alpha1"
-	"github.com/fettle-dev/fettle/internal/decide/hoststatus"
 	"github.com/fettle-dev/fettle/internal/decide/spread"
 	"github.com/fettle-dev/fettle/internal/reasons/builtin"
 	"github.com/fettle-dev/fettle/internal/text"
@@ -75,24 +74,27 @@ func (f Fault) refine(other Fault) Fault {
 // datedFault is a fault of one node.
 type datedFault struct {
 	Fault
-	// First is when it first began, or zero if that is unknown.
-	First time.Time `json:"since,omitzero"`
+	// Began is spread.Start.Present.
+	Began time.Time `json:"since,omitzero"`
 	// since is when its present report began, or zero.
 	since time.Time
 }
 
 func (f datedFault) isSame(other datedFault) bool { return f.matches(other.Fault) }
 
-// firstStart returns when a reported fault first began. A reboot or a flapping check makes its report look newer.
-func (f datedFault) firstStart(health Health, recorded taintedFor) time.Time {
-	first := spread.Earliest(f.since, hoststatus.FirstStart(health.Host, f.Check, f.Reason))
+// began returns Began for a reported fault. A reboot makes its report look newer.
+func (f datedFault) began(health Health, recorded taintedFor) time.Time {
+	awaitsHost := f.Check == "" && f.Reason != "" && f.Fault != agentSilent // only the Host shows whether the fault is a repeat
+	if awaitsHost {
+		f.since = time.Time{}
+	}
+	began := spread.StartOf(health.Host, f.Check, f.Reason, f.since).Present
 	for _, earlier := range recorded.all() {
-		isOnlyOfCondition := earlier.Check == "" && f.Check != "" // another fault may have changed that first
-		if earlier.isSame(f) && !isOnlyOfCondition {
-			first = spread.Earliest(first, earlier.First)
+		if earlier.isSame(f) {
+			began = spread.Earliest(began, earlier.Began)
 		}
 	}
-	return first.UTC().Truncate(time.Second)
+	return began.UTC().Truncate(time.Second)
 }
 
 // faults returns why a node fails the rule. A node keeps the faults for which it is tainted until a report shows others.
@@ -107,7 +109,7 @@ func (r *Rule) faults(node *corev1.Node, observed Observed, recorded taintedFor)
 	}
 	for _, f := range r.reportedFaults(node, observed) {
 		if f.Fault != agentSilent || len(recorded) == 0 {
-			f.First = f.firstStart(observed.Health, recorded)
+			f.Began = f.began(observed.Health, recorded)
 			add(f)
 			continue
 		}

@@ -76,11 +76,11 @@ func IsTaintedFor(node *corev1.Node, check, reason string) bool {
 	return check != "" && slices.ContainsFunc(readTaintedFor(node).all(), func(f datedFault) bool { return f.Reason != "" && f.matches(newFault(check, reason)) })
 }
 
-// TaintedSince returns the first start that a node has recorded for the fault of a check, or zero.
+// TaintedSince returns the start that a node has recorded for the fault of a check, or zero.
 func TaintedSince(node *corev1.Node, check, reason string) (first time.Time) {
 	for _, f := range readTaintedFor(node).all() {
 		if f.Check != "" && f.matches(newFault(check, reason)) {
-			first = spread.Earliest(first, f.First)
+			first = spread.Earliest(first, f.Began)
 		}
 	}
 	return first

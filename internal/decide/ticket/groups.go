@@ -50,9 +50,9 @@ func (f Fleet) joinShared(all []Ticket, health map[string]faults.Health, now tim
 	for fault, tickets := range byFault {
 		onsets := onsetsOf(fault, health)
 		joinIncidents(tickets, onsets)
-		var starts []time.Time
+		var starts []spread.Start
 		for _, o := range onsets {
-			starts = append(starts, storms.FirstStart(health[o.node], faults.Onset{Fault: fault, Since: o.began}))
+			starts = append(starts, storms.StartOf(health[o.node], faults.Onset{Fault: fault, Since: o.began}))
 		}
 		if storms.OfDevicePlugin(fleet, fault, starts) {
 			share(tickets, onsets[0].began)

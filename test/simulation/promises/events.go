@@ -111,6 +111,9 @@ type nodeDeleted struct{ *corev1.Node }
 // requested is the first appearance of an Operation's name. A restore or a sync is no new request.
 type requested struct{ *fettlev1alpha1.Operation }
 
+// outsideEvent is something that people, machines or other programs do.
+type outsideEvent struct{}
+
 // eventsOf returns the write and what it means.
 func eventsOf(w written, before, after *state) []event {
 	events := []event{w}

@@ -23,10 +23,11 @@ type entry struct {
 	node, text string
 }
 
-// Note adds a line to the timeline. node may be empty.
+// Note adds an event outside Fettle to the timeline. node may be empty.
 func (c *Checker) Note(node, format string, args ...any) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	c.dispatch(outsideEvent{})
 	c.timeline = append(c.timeline, entry{time.Now(), node, "* " + fmt.Sprintf(format, args...)})
 }
 

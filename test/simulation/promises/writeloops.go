@@ -27,3 +27,20 @@ func (l writeLoops) observe(_ *history, e event, fail failFunc) {
 		fail("", "the controller wrote the %T %s %d times in a minute", w.object, w.object.GetName(), len(times))
 	}
 }
+
+// maxLosses is how often work may lose one node without an outside event.
+const maxLosses = 2
+
+// handoverLoops finds the loops that are too slow for writeLoops. It counts the admissions since the last outside event.
+type handoverLoops map[workKey]int
+
+func (l handoverLoops) observe(_ *history, e event, fail failFunc) {
+	switch e := e.(type) {
+	case outsideEvent:
+		clear(l)
+	case admitted:
+		if l[e.workKey]++; l[e.workKey] > maxLosses+1 {
+			fail(e.node, "%s has lost the node %d times without an outside event", e.Source, l[e.workKey]-1)
+		}
+	}
+}
