@@ -10,6 +10,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/decide/drains"
 	"github.com/fettle-dev/fettle/internal/decide/eviction"
 	"github.com/fettle-dev/fettle/internal/decide/maintenance"
 	"github.com/fettle-dev/fettle/internal/decide/nodemeta"
@@ -58,8 +59,8 @@ func (j Jobs) Wait(node string) planner.Wait {
 }
 
 // JobsOf returns the pods that a drain would wait for.
-func (c *Cluster) JobsOf(rules DrainRules) Jobs {
-	if problem := rules.problem(); problem != "" {
+func (c *Cluster) JobsOf(rules drains.Rules) Jobs {
+	if problem := rules.Problem(); problem != "" {
 		return Jobs{Unknown: true, problem: problem}
 	}
 	if c.Jobs == nil || !rules.Protects() {
@@ -123,7 +124,7 @@ func (c *Cluster) addJobs(w *NodeWright, r *planner.Rollout) {
 	if !w.Disruptive || w.Invalid || !slices.ContainsFunc(r.Members, jobsMatter) {
 		return
 	}
-	jobs := c.JobsOf(w.DrainRules)
+	jobs := c.JobsOf(w.Rules)
 	r.PodsUnknown = jobs.Unknown && !jobs.Overdue
 	for i := range r.Members {
 		m := &r.Members[i]
@@ -183,10 +184,10 @@ func hangHint(m *fettlev1alpha1.Maintenance, keeps planner.Reason) string {
 }
 
 // cachedJobs returns a JobsOf that reads each selector once.
-func (c *Cluster) cachedJobs() func(DrainRules) Jobs {
+func (c *Cluster) cachedJobs() func(drains.Rules) Jobs {
 	bySelector := map[string]Jobs{}
-	return func(rules DrainRules) Jobs {
-		key := fmt.Sprint(rules.ProtectedPods, rules.invalid)
+	return func(rules drains.Rules) Jobs {
+		key := fmt.Sprint(rules.ProtectedPods, rules.Invalid)
 		if _, known := bySelector[key]; !known {
 			bySelector[key] = c.JobsOf(rules)
 		}
@@ -196,22 +197,22 @@ func (c *Cluster) cachedJobs() func(DrainRules) Jobs {
 
 // jobsBefore returns the rules for the pods that make the node of a waiting request busy. mustEnd is true if it is not admitted while
 // they run, and false if they only decide the order.
-func (c *Cluster) jobsBefore(request *repair.Request, r *planner.Request) (_ DrainRules, mustEnd bool) {
+func (c *Cluster) jobsBefore(request *repair.Request, r *planner.Request) (_ drains.Rules, mustEnd bool) {
 	m := request.Maintenance
-	drains := maintenance.StartsWithDrain(m)
+	drainsFirst := maintenance.StartsWithDrain(m)
 	keeps := request.Permit.KeepsJobs.Reason
-	switch rules := c.Snapshot.RulesFor(m, keeps != ""); {
+	switch rules := drains.RulesFor(c.Snapshot.Protected, m, keeps != ""); {
 	case m.Spec.WhenIdle:
 		return rules, true
-	case r.OnlyQuarantines, !drains && keeps == planner.TooManyOutOfService:
-	case keeps != "", r.Kind == planner.UrgentRepair && drains && rules.Protects():
+	case r.OnlyQuarantines, !drainsFirst && keeps == planner.TooManyOutOfService:
+	case keeps != "", r.Kind == planner.UrgentRepair && drainsFirst && rules.Protects():
 		return rules, true
 	case request.IdleFirst:
-		return c.Snapshot.RulesFor(m, true), false
-	case !r.Kind.Urgent() && drains:
+		return drains.RulesFor(c.Snapshot.Protected, m, true), false
+	case !r.Kind.Urgent() && drainsFirst:
 		return rules, false
 	}
-	return DrainRules{}, false
+	return drains.Rules{}, false
 }
 
 // lastStarts returns when a Planned Maintenance last started in each domain.

@@ -13,6 +13,7 @@ import (
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/decide/drains"
 	"github.com/fettle-dev/fettle/internal/decide/eviction"
 	"github.com/fettle-dev/fettle/internal/decide/harm"
 	"github.com/fettle-dev/fettle/internal/decide/nodelabels"
@@ -30,7 +31,7 @@ type NodeWright struct {
 	// Forbidden is why the change to this spec is rejected, or empty.
 	Forbidden string
 
-	DrainRules
+	drains.Rules
 	NodeSelector labels.Selector
 	Layout       planner.Layout
 	// Base is the part of the plan that is the same on every node.
@@ -125,7 +126,7 @@ func Compile(s Source, previous *NodeWright) *NodeWright {
 		Disabled:        nodewrightv1alpha1.IsDisabled(nw.Annotations),
 		Deleting:        nw.DeletionTimestamp != nil,
 		Disruptive:      hasInterrupts(nw),
-		DrainRules:      RulesOf(nw, s.Protected),
+		Rules:           drains.OfNodeWright(nw, s.Protected),
 		PackagesHash:    hashPackages(nw),
 		ResetsBatches:   shouldResetBatches(nw, s.Policy),
 	}
@@ -190,7 +191,7 @@ func (w *NodeWright) validate(policy *nodewrightv1alpha1.DeploymentPolicy) {
 		invalid(errors.New(w.Forbidden))
 	}
 	w.Invalid = len(w.Problems) > 0 && (!w.Deleting || w.Forbidden != "")
-	if problem := w.problem(); problem != "" && w.Disruptive && !w.Invalid { // that of the FleetPolicy
+	if problem := w.Problem(); problem != "" && w.Disruptive && !w.Invalid { // that of the FleetPolicy
 		invalid(errors.New(problem))
 	}
 	for _, text := range append(legacyWarnings(w.Object), nodewright.PackageWarnings(w.Object)...) {

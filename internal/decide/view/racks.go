@@ -6,6 +6,7 @@ import (
 	"time"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/decide/drains"
 	"github.com/fettle-dev/fettle/internal/decide/maintenance"
 	"github.com/fettle-dev/fettle/internal/decide/planner"
 	"github.com/fettle-dev/fettle/internal/decide/racks"
@@ -78,7 +79,7 @@ type causeInRack struct{ cause, rack string }
 
 // groupRequests makes the bulk requests of a rack wait for each other's jobs. None starts until the last one is minAge old, because
 // they are created one by one.
-func (c *Cluster) groupRequests(f *planner.Fleet, state repair.Fleet, requests []repair.Request, minAge time.Duration, jobsOf func(DrainRules) Jobs) {
+func (c *Cluster) groupRequests(f *planner.Fleet, state repair.Fleet, requests []repair.Request, minAge time.Duration, jobsOf func(drains.Rules) Jobs) {
 	newest := map[string]time.Time{}
 	busyNode := map[causeInRack]string{}
 	running := map[causeInRack]bool{}
@@ -97,7 +98,7 @@ func (c *Cluster) groupRequests(f *planner.Fleet, state repair.Fleet, requests [
 			busyNode[key] = max(busyNode[key], n.Name)
 		}
 		if r.Active && !m.Finished() && !maintenance.IsDrained(m) && !maintenance.Acted(m) {
-			jobs := jobsOf(c.Snapshot.RulesFor(m, false))
+			jobs := jobsOf(drains.RulesFor(c.Snapshot.Protected, m, false))
 			r.HasJobs = c.isBusy(jobs, n.Name) || jobs.Unknown && !jobs.Overdue
 		}
 	}

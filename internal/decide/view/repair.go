@@ -6,6 +6,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/decide/drains"
 	"github.com/fettle-dev/fettle/internal/decide/faults"
 	"github.com/fettle-dev/fettle/internal/decide/maintenance"
 	"github.com/fettle-dev/fettle/internal/decide/planner"
@@ -59,7 +60,7 @@ func (c *Cluster) repairFleet(with *planner.Fleet, in Maintenances) repair.Fleet
 	jobs := map[*metav1.LabelSelector]Jobs{}
 	f.HasJobs = func(own *metav1.LabelSelector, node string) bool {
 		if _, known := jobs[own]; !known {
-			jobs[own] = c.JobsOf(c.Snapshot.keepingJobs(nil, own))
+			jobs[own] = c.JobsOf(drains.KeepingJobs(c.Snapshot.Protected, nil, own))
 		}
 		return c.isBusy(jobs[own], node) || jobs[own].Unknown
 	}

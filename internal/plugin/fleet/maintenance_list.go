@@ -5,8 +5,8 @@ import (
 	"slices"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/decide/drains"
 	"github.com/fettle-dev/fettle/internal/decide/maintenance"
-	"github.com/fettle-dev/fettle/internal/decide/view"
 )
 
 // History returns the Maintenances by node name, from oldest to newest.
@@ -46,7 +46,7 @@ func (o *Objects) ListMaintenances(finished bool) []Maintenance {
 	for i := range o.Maintenances {
 		if m := &o.Maintenances[i]; finished || IsOpen(m) {
 			all = append(all, SummarizeMaintenance(m))
-			evicting[m.Spec.NodeName] = evicting[m.Spec.NodeName] || view.EvictsNext(m)
+			evicting[m.Spec.NodeName] = evicting[m.Spec.NodeName] || drains.EvictsNext(m)
 		}
 	}
 	for i := range all {

@@ -12,6 +12,7 @@ import (
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/decide/drains"
 	"github.com/fettle-dev/fettle/internal/decide/eviction"
 	"github.com/fettle-dev/fettle/internal/decide/planner"
 	"github.com/fettle-dev/fettle/internal/decide/status"
@@ -300,7 +301,7 @@ func (o *Objects) draining(nodeWright string) (nodes []string) {
 // blockers returns the pods that block the drain of a node. It asks the controller's own rules, because the NodeWright's
 // condition names only the first nodes.
 func (o *Objects) blockers(nw *nodewrightv1alpha1.NodeWright, node string) (found []Blocker) {
-	rules := view.RulesOf(nw, o.JobSelector()).Among(o.HistoryOf(node))
+	rules := drains.OfNodeWright(nw, o.JobSelector()).Among(o.HistoryOf(node))
 	budgets := eviction.BudgetsIn(o.Budgets)
 	for i := range o.DrainPods {
 		pod := &o.DrainPods[i]

@@ -9,12 +9,12 @@ import (
 	"time"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/decide/drains"
 	"github.com/fettle-dev/fettle/internal/decide/eviction"
 	"github.com/fettle-dev/fettle/internal/decide/faults"
 	"github.com/fettle-dev/fettle/internal/decide/maintenance"
 	"github.com/fettle-dev/fettle/internal/decide/nodemeta"
 	"github.com/fettle-dev/fettle/internal/decide/ticket"
-	"github.com/fettle-dev/fettle/internal/decide/view"
 )
 
 // LongWait is work that has waited for the jobs of a node for ticket.LongWait, and lets unnamed jobs finish.
@@ -37,7 +37,7 @@ func (o *Objects) LongWaits() map[string]LongWait {
 		m := &o.Maintenances[i]
 		_, isPlanned := planned[m.Spec.NodeName]
 		waits := maintenance.AwaitsProtectedPods(m) || isPlanned && !m.Finished() || m.Quarantines() && hasPodsLeft(m) && m.Status.WaitingFor == nil
-		if _, known := all[m.Spec.NodeName]; !known && waits && view.WaitsForUnnamedJobs(m) && o.Now.Sub(m.CreationTimestamp.Time) >= ticket.LongWait {
+		if _, known := all[m.Spec.NodeName]; !known && waits && drains.WaitsForUnnamedJobs(m) && o.Now.Sub(m.CreationTimestamp.Time) >= ticket.LongWait {
 			all[m.Spec.NodeName] = LongWait{m.CreationTimestamp.Time, m}
 		}
 	}

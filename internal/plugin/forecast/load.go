@@ -182,7 +182,7 @@ func (s *simulation) add(before *nodewrightv1alpha1.NodeWright, w *view.NodeWrig
 		if !s.view.IsMember(row) {
 			continue
 		}
-		if summary.Phase == planner.PhaseProtecting && s.view.JobsOf(w.DrainRules).Wait(node.Name) != (planner.Wait{}) {
+		if summary.Phase == planner.PhaseProtecting && s.view.JobsOf(w.Rules).Wait(node.Name) != (planner.Wait{}) {
 			s.view.Parked[node.Name] = planner.Parking{State: planner.ParkedForPods, Kind: planner.DisruptiveRollout, Yields: !row.OnHold}
 		}
 		rows = append(rows, row)

@@ -13,7 +13,7 @@ import (
 // describe returns the parts of a forecast that do not depend on nodes. before is nil for a new NodeWright.
 func describe(before *nodewrightv1alpha1.NodeWright, w *view.NodeWright) Rollout {
 	nw := w.Object
-	r := Rollout{Name: nw.Name, Rejected: w.StopMessage(), Paused: w.Paused, Disabled: w.Disabled, Batches: []Batch{}, drain: w.DrainRules}
+	r := Rollout{Name: nw.Name, Rejected: w.StopMessage(), Paused: w.Paused, Disabled: w.Disabled, Batches: []Batch{}, drain: w.Rules}
 	if before != nil {
 		r.Changes = DiffNodeWrights(before.Spec, nw.Spec)
 		for _, key := range []string{nodewrightv1alpha1.PauseAnnotation, nodewrightv1alpha1.DisableAnnotation} {

@@ -11,6 +11,7 @@ import (
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/decide/calendar"
+	"github.com/fettle-dev/fettle/internal/decide/drains"
 	"github.com/fettle-dev/fettle/internal/decide/nodelabels"
 	"github.com/fettle-dev/fettle/internal/decide/nodemeta"
 	"github.com/fettle-dev/fettle/internal/decide/planner"
@@ -42,7 +43,7 @@ type Rollout struct {
 	Notes []string `json:"notes,omitempty"`
 
 	// drain decides what happens to the pods.
-	drain view.DrainRules
+	drain drains.Rules
 }
 
 // Batch is a set of nodes of one compartment that start together.

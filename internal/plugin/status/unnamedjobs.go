@@ -8,9 +8,9 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
+	"github.com/fettle-dev/fettle/internal/decide/drains"
 	"github.com/fettle-dev/fettle/internal/decide/eviction"
 	"github.com/fettle-dev/fettle/internal/decide/ticket"
-	"github.com/fettle-dev/fettle/internal/decide/view"
 	"github.com/fettle-dev/fettle/internal/plugin/fleet"
 )
 
@@ -29,7 +29,7 @@ func endlessPods(o *fleet.Objects, node string, w fleet.LongWait, budgets evicti
 		}
 	}
 	pods := slices.DeleteFunc(slices.Clone(o.AwaitedPods), func(pod corev1.Pod) bool { return pod.Spec.NodeName != node })
-	if len(view.NewDrainRules(nil, selectors...).Protected(pods, budgets)) > 0 { // an invalid selector is a problem of its own
+	if len(drains.NewRules(nil, selectors...).Protected(pods, budgets)) > 0 { // an invalid selector is a problem of its own
 		return nil
 	}
 	pods = slices.DeleteFunc(pods, func(pod corev1.Pod) bool { return o.Now.Sub(pod.CreationTimestamp.Time) < ticket.LongWait })

@@ -8,9 +8,9 @@ import (
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/decide/capacity"
+	"github.com/fettle-dev/fettle/internal/decide/drains"
 	"github.com/fettle-dev/fettle/internal/decide/maintenance"
 	"github.com/fettle-dev/fettle/internal/decide/planner"
-	"github.com/fettle-dev/fettle/internal/decide/view"
 	"github.com/fettle-dev/fettle/internal/plugin/fleet"
 	"github.com/fettle-dev/fettle/internal/plugin/tickets"
 	"github.com/fettle-dev/fettle/internal/reasons"
@@ -63,9 +63,9 @@ func (e *nodeExplainer) actPassJobs(m *fettlev1alpha1.Maintenance) {
 		return
 	}
 	isUrgentQuarantine := func(other *fettlev1alpha1.Maintenance) bool {
-		return other != m && other.Quarantines() && view.EvictsAllJobs(other)
+		return other != m && other.Quarantines() && drains.EvictsAllJobs(other)
 	}
-	if view.NextEviction(e.history) != nil || slices.ContainsFunc(e.history, isUrgentQuarantine) {
+	if drains.NextEviction(e.history) != nil || slices.ContainsFunc(e.history, isUrgentQuarantine) {
 		return
 	}
 	if !maintenance.AwaitsProtectedPods(m) {

@@ -12,6 +12,7 @@ type trial struct {
 
 const (
 	breaker     = "internal/decide/breaker"
+	drains      = "internal/decide/drains"
 	harm        = "internal/decide/harm"
 	maintenance = "internal/decide/maintenance"
 	observed    = "internal/decide/observed"
@@ -69,7 +70,7 @@ var trials = []trial{
 	{promises.FaultDuringWork, repair, "evaluation.matchDuringWork", "return nil"},
 	{promises.ObservedTime, observed, "Gaps.Deadline", "g = nil"},
 	{promises.FinishJobs, maintenance, "FinishesJobs", "return false"},
-	{promises.QuarantineDrain, view, "QuarantineDrain.Classify", "d.ProtectedPods = nil"},
+	{promises.QuarantineDrain, drains, "Quarantine.Classify", "d.ProtectedPods = nil"},
 	{promises.VerifiedRelease, maintenance, "isForced", "if ReleasePending(m) { return true }"},
 	{promises.ReplacedPart, maintenance, "view.isPartReplaced", "return len(v.m.Status.ChangedParts) > 0"},
 	{promises.AllGPUs, planner, "hasGrown", "return false"},
@@ -94,5 +95,5 @@ var trials = []trial{
 	{promises.CrashInStorm, repair, "Result.isInStorm", "return false"},
 	{promises.LastingTicket, ticket, "Lasting", "return nil"},
 	{promises.LeftToRepair, planner, "admitter.repairWait", "return Wait{}"},
-	{promises.UnnamedJobs, view, "WaitsForUnnamedJobs", "return false"},
+	{promises.UnnamedJobs, drains, "WaitsForUnnamedJobs", "return false"},
 }

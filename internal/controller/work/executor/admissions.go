@@ -5,9 +5,9 @@ import (
 	"time"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/decide/drains"
 	"github.com/fettle-dev/fettle/internal/decide/eviction"
 	"github.com/fettle-dev/fettle/internal/decide/planner"
-	"github.com/fettle-dev/fettle/internal/decide/view"
 )
 
 // admissionState is kept between reconciles for one admission and revision. Losing it only causes a delay.
@@ -35,7 +35,7 @@ type admissionState struct {
 	// host is from the last live read for a quarantine.
 	host hostDigest
 	// quarantine is the latest drain of a quarantine. Other work on the node reports what it does to the jobs.
-	quarantine view.QuarantineDrain
+	quarantine drains.Quarantine
 	gpuWatch   gpuWatch
 }
 

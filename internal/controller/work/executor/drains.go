@@ -10,11 +10,11 @@ import (
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/controller/work/drain"
+	"github.com/fettle-dev/fettle/internal/decide/drains"
 	"github.com/fettle-dev/fettle/internal/decide/eviction"
 	"github.com/fettle-dev/fettle/internal/decide/maintenance"
 	"github.com/fettle-dev/fettle/internal/decide/nodemeta"
 	"github.com/fettle-dev/fettle/internal/decide/planner"
-	"github.com/fettle-dev/fettle/internal/decide/view"
 )
 
 const (
@@ -187,7 +187,7 @@ func (r *nodeReconciler) evictableNode(ctx context.Context) *corev1.Node {
 }
 
 // drainRules returns the rules of work that is still wanted on the node.
-func (r *nodeReconciler) drainRules(w source) view.DrainRules {
+func (r *nodeReconciler) drainRules(w source) drains.Rules {
 	rules := w.rules().On(r.node, r.o.Namespace)
 	if _, is := w.(rolloutWork); is {
 		rules.Eviction.State.Started = r.executor.admissions.get(r.node.Name, w.key()).evictionsStarted

@@ -8,11 +8,11 @@ import (
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/controller/work/ledger"
+	"github.com/fettle-dev/fettle/internal/decide/drains"
 	"github.com/fettle-dev/fettle/internal/decide/eviction"
 	"github.com/fettle-dev/fettle/internal/decide/maintenance"
 	"github.com/fettle-dev/fettle/internal/decide/nodemeta"
 	"github.com/fettle-dev/fettle/internal/decide/planner"
-	"github.com/fettle-dev/fettle/internal/decide/view"
 )
 
 // maintenanceWork is an active Maintenance during one reconcile. Its admission is in its status.
@@ -21,7 +21,7 @@ type maintenanceWork struct {
 	object *fettlev1alpha1.Maintenance
 	// stored is the version that the reconcile started from. Nothing modifies it, so the drain can read it in the background.
 	stored *fettlev1alpha1.Maintenance
-	view.DrainRules
+	drains.Rules
 	amended bool
 	// left has the pods that stay, as found by the last check of the drain.
 	left []eviction.Remaining
@@ -29,7 +29,7 @@ type maintenanceWork struct {
 
 func (w *maintenanceWork) key() string { return fettlev1alpha1.MaintenanceWork }
 
-func (w *maintenanceWork) rules() *view.DrainRules { return &w.DrainRules }
+func (w *maintenanceWork) rules() *drains.Rules { return &w.Rules }
 
 func (w *maintenanceWork) hasCordoned(node *corev1.Node) bool {
 	return nodemeta.CordonedFor(node, w.object.Name)
@@ -54,7 +54,7 @@ func (w *maintenanceWork) onEvicted(e *Executor, pod *corev1.Pod) { e.recordEvic
 func (r *nodeReconciler) newMaintenanceWork(in maintenance.Input, status fettlev1alpha1.MaintenanceStatus) *maintenanceWork {
 	w := &maintenanceWork{object: in.Maintenance.DeepCopy(), stored: in.Maintenance}
 	w.object.Status = status
-	w.DrainRules = r.snapshot.MaintenanceDrainRules(w.object, &in, r.o.Namespace)
+	w.Rules = drains.OfMaintenance(r.snapshot.Protected, w.object, &in, r.o.Namespace)
 	return w
 }
 

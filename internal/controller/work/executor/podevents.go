@@ -11,6 +11,7 @@ import (
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/controller/events"
+	"github.com/fettle-dev/fettle/internal/decide/drains"
 	"github.com/fettle-dev/fettle/internal/decide/eviction"
 	"github.com/fettle-dev/fettle/internal/decide/gpupods"
 	"github.com/fettle-dev/fettle/internal/decide/maintenance"
@@ -86,6 +87,6 @@ func (r *nodeReconciler) reportJobsBeforeAdmission(ctx context.Context, in maint
 	if err != nil {
 		return // only events are lost
 	}
-	rules := r.besideOtherWork(r.snapshot.MaintenanceDrainRules(m, &in, r.o.Namespace))
+	rules := r.besideOtherWork(drains.OfMaintenance(r.snapshot.Protected, m, &in, r.o.Namespace))
 	r.reportAwaited(pods, rules.Protected(pods, r.watchedBudgets(ctx)), maintenance.EvictionCause(m))
 }

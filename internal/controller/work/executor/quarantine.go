@@ -15,6 +15,7 @@ import (
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/controller/work/drain"
 	"github.com/fettle-dev/fettle/internal/controller/work/ledger"
+	"github.com/fettle-dev/fettle/internal/decide/drains"
 	"github.com/fettle-dev/fettle/internal/decide/eviction"
 	"github.com/fettle-dev/fettle/internal/decide/faults"
 	"github.com/fettle-dev/fettle/internal/decide/hoststatus"
@@ -78,28 +79,28 @@ func (r *nodeReconciler) quarantineInput(ctx context.Context, in maintenance.Inp
 	return in
 }
 
-func (r *nodeReconciler) quarantineDrain(in maintenance.Input, policy *fettlev1alpha1.RepairPolicy) view.QuarantineDrain {
-	return r.snapshot.QuarantineDrain(&in, policy, r.yieldReason(planner.Work{Kind: maintenance.KindOf(in.Maintenance)}), r.o.Namespace)
+func (r *nodeReconciler) quarantineDrain(in maintenance.Input, policy *fettlev1alpha1.RepairPolicy) drains.Quarantine {
+	return drains.OfQuarantine(r.snapshot.Protected, &in, policy, r.yieldReason(planner.Work{Kind: maintenance.KindOf(in.Maintenance)}), r.o.Namespace)
 }
 
 // drainAmongOthers returns the drain of a quarantine together with what the node's repairs and other quarantines do to its jobs.
-func (r *nodeReconciler) drainAmongOthers(ctx context.Context, in maintenance.Input, policy *fettlev1alpha1.RepairPolicy, history []*fettlev1alpha1.Maintenance) view.QuarantineDrain {
+func (r *nodeReconciler) drainAmongOthers(ctx context.Context, in maintenance.Input, policy *fettlev1alpha1.RepairPolicy, history []*fettlev1alpha1.Maintenance) drains.Quarantine {
 	rules := r.quarantineDrain(in, policy)
-	rules.DrainRules = rules.Among(history)
+	rules.Rules = rules.Among(history)
 	for _, record := range r.o.Ledger.MaintenancesOn(r.node.Name) {
 		if m := record.Object; m.UID != in.Maintenance.UID && m.Quarantines() && m.Status.NodeUID == r.node.UID {
 			other := in
 			other.Maintenance = m
 			other.Evaluated = record.Evaluated
 			other.Permit = record.Permit
-			rules.DrainRules = rules.Beside(r.quarantineDrain(other, r.policyOf(ctx, m)))
+			rules.Rules = rules.Beside(r.quarantineDrain(other, r.policyOf(ctx, m)))
 		}
 	}
 	return rules
 }
 
 // besideOtherWork returns the rules of a drain together with what the node's repairs and quarantines do to its jobs.
-func (r *nodeReconciler) besideOtherWork(rules view.DrainRules) view.DrainRules {
+func (r *nodeReconciler) besideOtherWork(rules drains.Rules) drains.Rules {
 	history := r.o.Ledger.HistoryOf(r.node.Name)
 	rules = rules.Among(history)
 	if slices.ContainsFunc(history, (*fettlev1alpha1.Maintenance).Quarantines) {
@@ -128,7 +129,7 @@ func versionOf(host *fettlev1alpha1.Host) string {
 }
 
 // watchQuarantine completes the input without live reads, and reports whether it leads to no write and no eviction.
-func (r *nodeReconciler) watchQuarantine(ctx context.Context, in maintenance.Input, rules view.QuarantineDrain) (_ maintenance.Input, unchanged bool) {
+func (r *nodeReconciler) watchQuarantine(ctx context.Context, in maintenance.Input, rules drains.Quarantine) (_ maintenance.Input, unchanged bool) {
 	last := r.executor.admissions.syncWithPlan(r.node.Name, quarantineWork, nil)
 	pods, err := r.watchedPods(ctx)
 	releases := last.host.unreleased && maintenance.ReleasesFaults(r.o.Ledger.HistoryOf(r.node.Name))
@@ -178,7 +179,7 @@ func (r *nodeReconciler) isInRollout() bool {
 }
 
 // tendPods adds the pods of a quarantined node to the input, and continues its drain if it has one.
-func (r *nodeReconciler) tendPods(ctx context.Context, in *maintenance.Input, rules view.QuarantineDrain) error {
+func (r *nodeReconciler) tendPods(ctx context.Context, in *maintenance.Input, rules drains.Quarantine) error {
 	m := in.Maintenance
 	pods, err := r.executor.drainer.Pods(ctx, r.node.Name)
 	if err != nil {

@@ -4,6 +4,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/decide/drains"
 	"github.com/fettle-dev/fettle/internal/decide/nodemeta"
 	"github.com/fettle-dev/fettle/internal/decide/view"
 )
@@ -13,7 +14,7 @@ type source interface {
 	// key names its entry in the ledger and in the HostWork.
 	key() string
 	// rules returns how to drain the node, or nil if the work is no longer wanted there.
-	rules() *view.DrainRules
+	rules() *drains.Rules
 	// hasCordoned reports whether the node is cordoned for this work.
 	hasCordoned(*corev1.Node) bool
 	// isWanted reports whether the current desired state still calls for the drain. It must be safe for concurrent use.
@@ -36,11 +37,11 @@ type rolloutWork struct {
 
 func (w rolloutWork) key() string { return w.name }
 
-func (w rolloutWork) rules() *view.DrainRules {
+func (w rolloutWork) rules() *drains.Rules {
 	if w.compiled == nil {
 		return nil
 	}
-	return &w.compiled.DrainRules
+	return &w.compiled.Rules
 }
 
 func (w rolloutWork) hasCordoned(node *corev1.Node) bool { return nodemeta.Cordoned(node, w.name) }

@@ -1,4 +1,4 @@
-package view
+package drains
 
 import (
 	"cmp"
@@ -16,23 +16,23 @@ import (
 	"github.com/fettle-dev/fettle/internal/decide/planner"
 )
 
-// DrainRules configures a drain.
-type DrainRules struct {
+// Rules configures a drain.
+type Rules struct {
 	// ProtectedPods has the selectors of the pods that must finish without eviction. One match is enough.
 	ProtectedPods []labels.Selector
 	Eviction      eviction.Config
-	// invalid is why the selector cannot be parsed, or nil.
-	invalid error
+	// Invalid is why the selector cannot be parsed, or nil.
+	Invalid error
 	limit   jobLimit
 }
 
-// NewDrainRules returns the rules for a drainConfig and the selectors that apply, which add up. Each may be nil.
-func NewDrainRules(d *nodewrightv1alpha1.DrainConfig, protected ...*eviction.JobSelector) DrainRules {
-	rules := DrainRules{Eviction: eviction.ConfigOf(d)}
+// NewRules returns the rules for a drainConfig and the selectors that apply, which add up. Each may be nil.
+func NewRules(d *nodewrightv1alpha1.DrainConfig, protected ...*eviction.JobSelector) Rules {
+	rules := Rules{Eviction: eviction.ConfigOf(d)}
 	for _, jobs := range protected {
 		selectors, errs := jobs.Parse()
 		if len(errs) > 0 { // admitted nodes wait until the selector is fixed
-			return DrainRules{Eviction: rules.Eviction, ProtectedPods: []labels.Selector{labels.Everything()}, invalid: errs[0]}
+			return Rules{Eviction: rules.Eviction, ProtectedPods: []labels.Selector{labels.Everything()}, Invalid: errs[0]}
 		}
 		rules.ProtectedPods = append(rules.ProtectedPods, selectors...)
 	}
@@ -40,17 +40,17 @@ func NewDrainRules(d *nodewrightv1alpha1.DrainConfig, protected ...*eviction.Job
 }
 
 // withUnnamed returns rules that also protect the jobs that no selector names, if that is wanted.
-func (r DrainRules) withUnnamed(wanted bool) DrainRules {
+func (r Rules) withUnnamed(wanted bool) Rules {
 	if wanted {
 		r.ProtectedPods = append(r.ProtectedPods, eviction.UnnamedJobs)
 	}
 	return r
 }
 
-// MaintenanceDrainRules returns the rules for the drain of a Maintenance.
-func (s *Snapshot) MaintenanceDrainRules(m *fettlev1alpha1.Maintenance, in *maintenance.Input, namespace string) DrainRules {
+// OfMaintenance returns the rules for the drain of a Maintenance.
+func OfMaintenance(fleet *eviction.JobSelector, m *fettlev1alpha1.Maintenance, in *maintenance.Input, namespace string) Rules {
 	keepsJobs := in.Permit.KeepsJobs != planner.Wait{}
-	rules := s.RulesFor(m, keepsJobs)
+	rules := RulesFor(fleet, m, keepsJobs)
 	if keepsJobs && EvictsAllJobs(m) {
 		rules.limit = keptForNow
 	}
@@ -58,21 +58,21 @@ func (s *Snapshot) MaintenanceDrainRules(m *fettlev1alpha1.Maintenance, in *main
 	return rules.On(in.Health.Node, namespace)
 }
 
-// RulesFor returns the part of MaintenanceDrainRules that does not depend on the node. keepsJobs is true if the permit demands that.
-func (s *Snapshot) RulesFor(m *fettlev1alpha1.Maintenance, keepsJobs bool) DrainRules {
+// RulesFor returns the part of OfMaintenance that does not depend on the node. keepsJobs is true if the permit demands that.
+func RulesFor(fleet *eviction.JobSelector, m *fettlev1alpha1.Maintenance, keepsJobs bool) Rules {
 	if keepsJobs {
-		return s.keepingJobs(m.Spec.DrainConfig, m.Spec.PodNonInterruptLabels)
+		return KeepingJobs(fleet, m.Spec.DrainConfig, m.Spec.PodNonInterruptLabels)
 	}
-	return s.namedRules(m).withUnnamed(WaitsForUnnamedJobs(m))
+	return namedRules(fleet, m).withUnnamed(WaitsForUnnamedJobs(m))
 }
 
 // namedRules has the selectors that apply to a Maintenance. Those of the FleetPolicy do unless it evicts jobs, or its own is empty.
-func (s *Snapshot) namedRules(m *fettlev1alpha1.Maintenance) DrainRules {
+func namedRules(fleet *eviction.JobSelector, m *fettlev1alpha1.Maintenance) Rules {
 	own := eviction.OwnJobs(m.Spec.PodNonInterruptLabels)
 	if maintenance.RankOf(m) == planner.RankNow || own.ProtectsNothing() {
-		return NewDrainRules(m.Spec.DrainConfig, own)
+		return NewRules(m.Spec.DrainConfig, own)
 	}
-	return NewDrainRules(m.Spec.DrainConfig, own, s.Protected)
+	return NewRules(m.Spec.DrainConfig, own, fleet)
 }
 
 // WaitsForUnnamedJobs reports whether a Maintenance lets jobs finish that no selector names. A repair does not if its policy has a
@@ -82,27 +82,27 @@ func WaitsForUnnamedJobs(m *fettlev1alpha1.Maintenance) bool {
 	return maintenance.RankOf(m) != planner.RankNow && (own == nil || m.Spec.Repair == nil && own.Protects())
 }
 
-// keepingJobs returns the rules of a repair that evicts no job: no pod that its policy's selector or the FleetPolicy names, and
+// KeepingJobs returns the rules of a repair that evicts no job: no pod that its policy's selector or the FleetPolicy names, and
 // without the first no unnamed job.
-func (s *Snapshot) keepingJobs(d *nodewrightv1alpha1.DrainConfig, selector *metav1.LabelSelector) DrainRules {
+func KeepingJobs(fleet *eviction.JobSelector, d *nodewrightv1alpha1.DrainConfig, selector *metav1.LabelSelector) Rules {
 	own := eviction.OwnJobs(selector)
-	return NewDrainRules(d, own, s.Protected).withUnnamed(!own.Protects())
+	return NewRules(d, own, fleet).withUnnamed(!own.Protects())
 }
 
 // On returns the rules for one node. namespace holds Fettle's own pods.
-func (r DrainRules) On(node *corev1.Node, namespace string) DrainRules {
+func (r Rules) On(node *corev1.Node, namespace string) Rules {
 	r.Eviction.NodeNotReady = !faults.IsReady(node)
 	r.Eviction.Namespace = namespace
 	return r
 }
 
 // Protects reports whether any pod can be protected.
-func (r DrainRules) Protects() bool {
+func (r Rules) Protects() bool {
 	return len(r.ProtectedPods) > 0
 }
 
 // Protected returns the pods that must finish before the drain.
-func (r DrainRules) Protected(pods []corev1.Pod, budgets eviction.Budgets) []eviction.Remaining {
+func (r Rules) Protected(pods []corev1.Pod, budgets eviction.Budgets) []eviction.Remaining {
 	pods = slices.DeleteFunc(slices.Clone(pods), func(pod corev1.Pod) bool { return r.Eviction.CannotProtect(&pod) })
 	var protected []eviction.Remaining
 	for i := range pods {
@@ -115,23 +115,23 @@ func (r DrainRules) Protected(pods []corev1.Pod, budgets eviction.Budgets) []evi
 				limit = jobLimit{}
 			}
 			job.Fate = limit.fate
-			job.Message = cmp.Or(r.problem(), limit.message, job.Message)
+			job.Message = cmp.Or(r.Problem(), limit.message, job.Message)
 			protected = append(protected, job)
 		}
 	}
 	return protected
 }
 
-// problem describes an invalid selector, or returns "".
-func (r DrainRules) problem() string {
-	if r.invalid == nil {
+// Problem describes an invalid selector, or returns "".
+func (r Rules) Problem() string {
+	if r.Invalid == nil {
 		return ""
 	}
-	return "every pod is protected until you correct podNonInterruptLabels or protectedPods, in the work's spec or in the FleetPolicy: " + r.invalid.Error()
+	return "every pod is protected until you correct podNonInterruptLabels or protectedPods, in the work's spec or in the FleetPolicy: " + r.Invalid.Error()
 }
 
 // Preview is like eviction.Config.Preview, but also reports a protected pod as an obstacle.
-func (r DrainRules) Preview(pod *corev1.Pod, budgets eviction.Budgets) (leaves bool, obstacle eviction.Remaining) {
+func (r Rules) Preview(pod *corev1.Pod, budgets eviction.Budgets) (leaves bool, obstacle eviction.Remaining) {
 	if protected := r.Protected([]corev1.Pod{*pod}, budgets); len(protected) > 0 {
 		return false, protected[0]
 	}

@@ -1,4 +1,4 @@
-package view
+package drains
 
 import (
 	"cmp"
@@ -16,9 +16,9 @@ import (
 	"github.com/fettle-dev/fettle/internal/reasons/builtin"
 )
 
-// QuarantineDrain is how a quarantined node is drained.
-type QuarantineDrain struct {
-	DrainRules
+// Quarantine is how a quarantined node is drained.
+type Quarantine struct {
+	Rules
 	// Stop is why no pod may be evicted, or empty.
 	Stop string
 	// Changes is when the rules may change without an event. It can be in the past.
@@ -27,19 +27,19 @@ type QuarantineDrain struct {
 	permit maintenance.Permit
 }
 
-// QuarantineDrain returns the drain of a quarantined node. policy may be nil, and guard is the wait of the guards. The node needs no
+// OfQuarantine returns the drain of a quarantined node. policy may be nil, and guard is the wait of the guards. The node needs no
 // budget, because it is out of service already.
-func (s *Snapshot) QuarantineDrain(in *maintenance.Input, policy *fettlev1alpha1.RepairPolicy, guard planner.Wait, namespace string) QuarantineDrain {
+func OfQuarantine(fleet *eviction.JobSelector, in *maintenance.Input, policy *fettlev1alpha1.RepairPolicy, guard planner.Wait, namespace string) Quarantine {
 	m := in.Maintenance
 	drains := repair.QuarantineOf(policy, in.Health.Node).Drain
-	rules := s.namedRules(m)
+	rules := namedRules(fleet, m)
 	var permit maintenance.Permit
 	if drains {
 		permit = in.Permit
-		rules = s.quarantineRules(in, &policy.Spec)
+		rules = quarantineRules(fleet, in, &policy.Spec)
 		guard = cmp.Or(in.FleetWait(), guard, maintenance.PausedBy(policy), in.Permit.KeepsPods)
 	}
-	d := QuarantineDrain{DrainRules: rules.On(in.Health.Node, namespace), permit: permit}
+	d := Quarantine{Rules: rules.On(in.Health.Node, namespace), permit: permit}
 	d.Eviction.State = maintenance.Eviction(m, in.Health, in.Now)
 	d.Eviction.DisableEviction = false
 	if end := m.Status.EndTime; end != nil {
@@ -66,7 +66,7 @@ func (s *Snapshot) QuarantineDrain(in *maintenance.Input, policy *fettlev1alpha1
 const incidentDelay = time.Minute
 
 // quarantineRules returns which pods the drain of a quarantine waits for.
-func (s *Snapshot) quarantineRules(in *maintenance.Input, spec *fettlev1alpha1.RepairPolicySpec) DrainRules {
+func quarantineRules(fleet *eviction.JobSelector, in *maintenance.Input, spec *fettlev1alpha1.RepairPolicySpec) Rules {
 	m := in.Maintenance
 	own := eviction.OwnJobs(spec.PodNonInterruptLabels)
 	isBroken := func(c fettlev1alpha1.HostCheck) bool {
@@ -74,9 +74,9 @@ func (s *Snapshot) quarantineRules(in *maintenance.Input, spec *fettlev1alpha1.R
 	}
 	urgent := maintenance.RankOf(m) == planner.RankNow && slices.ContainsFunc(in.Health.Checks, isBroken)
 	evictsJobs := urgent && in.Now.Sub(m.Status.EndTime.Time) >= incidentDelay
-	rules := s.keepingJobs(spec.DrainConfig, spec.PodNonInterruptLabels)
+	rules := KeepingJobs(fleet, spec.DrainConfig, spec.PodNonInterruptLabels)
 	if in.Permit.KeepsJobs == (planner.Wait{}) && (own.ProtectsNothing() || evictsJobs || urgent && own != nil) {
-		rules = NewDrainRules(spec.DrainConfig, own)
+		rules = NewRules(spec.DrainConfig, own)
 	}
 	switch {
 	case !urgent, own.Protects():
@@ -92,7 +92,7 @@ func (s *Snapshot) quarantineRules(in *maintenance.Input, spec *fettlev1alpha1.R
 
 // Classify describes the pods of the node, and reports whether any must be evicted now. plan is that of d.Eviction for them, and
 // last has what the last evictions have left.
-func (d QuarantineDrain) Classify(pods []corev1.Pod, budgets eviction.Budgets, plan eviction.Plan, last []eviction.Remaining) (_ *maintenance.Pods, evicts bool) {
+func (d Quarantine) Classify(pods []corev1.Pod, budgets eviction.Budgets, plan eviction.Plan, last []eviction.Remaining) (_ *maintenance.Pods, evicts bool) {
 	protected := d.Protected(pods, budgets)
 	stays := func(job eviction.Remaining) bool { return job.Fate != eviction.WillBeEvicted }
 	switch {

@@ -1,4 +1,4 @@
-package view
+package drains
 
 import (
 	"fmt"
@@ -29,18 +29,18 @@ func evictedFrom(at time.Time) jobLimit {
 	return jobLimit{eviction.WillBeEvicted, "the node is broken, so it is evicted at " + at.UTC().Format(time.RFC3339) + ", unless other nodes share the fault"}
 }
 
-// RulesOf returns the rules for the drains of a NodeWright. fleet selects the jobs of the FleetPolicy. The API of NodeWrights protects
+// OfNodeWright returns the rules for the drains of a NodeWright. fleet selects the jobs of the FleetPolicy. The API of NodeWrights protects
 // no pod by default, so unnamed jobs count only once the FleetPolicy has protectedPods.
-func RulesOf(nw *nodewrightv1alpha1.NodeWright, fleet *eviction.JobSelector) DrainRules {
-	rules := NewDrainRules(nw.Spec.DrainConfig, eviction.OwnJobs(&nw.Spec.PodNonInterruptLabels), fleet).withUnnamed(fleet.NamesJobs())
-	if b := barrier(nw.Spec.PodNonInterruptConfig); b.Timeout > 0 && b.OnTimeout == nodewrightv1alpha1.OnTimeoutDrain {
-		rules.limit = jobLimit{eviction.MayBeEvicted, fmt.Sprintf("evicted unless it finishes within podNonInterruptConfig.timeout of %s", b.Timeout)}
+func OfNodeWright(nw *nodewrightv1alpha1.NodeWright, fleet *eviction.JobSelector) Rules {
+	rules := NewRules(nw.Spec.DrainConfig, eviction.OwnJobs(&nw.Spec.PodNonInterruptLabels), fleet).withUnnamed(fleet.NamesJobs())
+	if c := nw.Spec.PodNonInterruptConfig; c != nil && c.Timeout != nil && c.Timeout.Duration > 0 && c.OnTimeout == nodewrightv1alpha1.OnTimeoutDrain {
+		rules.limit = jobLimit{eviction.MayBeEvicted, fmt.Sprintf("evicted unless it finishes within podNonInterruptConfig.timeout of %s", c.Timeout.Duration)}
 	}
 	return rules
 }
 
 // Among returns the rules for a node with these Maintenances, of which one may be about to evict the jobs.
-func (r DrainRules) Among(history []*fettlev1alpha1.Maintenance) DrainRules {
+func (r Rules) Among(history []*fettlev1alpha1.Maintenance) Rules {
 	if m := NextEviction(history); m != nil {
 		r.limit = jobLimit{eviction.WillBeEvicted, "the node is broken, so the repair " + m.Name + " evicts it"}
 	}
@@ -48,7 +48,7 @@ func (r DrainRules) Among(history []*fettlev1alpha1.Maintenance) DrainRules {
 }
 
 // Beside returns the rules for a node that also has a quarantine, which may be about to evict the jobs.
-func (r DrainRules) Beside(quarantine QuarantineDrain) DrainRules {
+func (r Rules) Beside(quarantine Quarantine) Rules {
 	if quarantine.Stop == "" && quarantine.limit.fate == eviction.WillBeEvicted {
 		r.limit = quarantine.limit
 	}
