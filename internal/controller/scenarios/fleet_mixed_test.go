@@ -160,3 +160,16 @@ func TestFleetIncidentEndsBesideARolloutThatSkipsItsNodes(t *testing.T) {
 		g.within(15*time.Minute, g.tickets().none())
 	})
 }
+
+func TestFleetGivesNoPlaceToAFaultThatFollowsAPersonsCordon(t *testing.T) {
+	t.Parallel()
+	fleetSetup{gpuNodes: 4}.run(t, func(g *gpuFleet) {
+		g.patch("repairpolicy/default", "{mode: DryRun}")
+		g.fail(pendingRemap, 0) // from now on, its condition is older than the cordon
+		g.after(3 * time.Minute)
+		g.setCordon(0, true)
+		g.after(5 * time.Minute)
+		g.fail(failedFan, 0, 1, 2)
+		g.after(2*time.Minute, g.tainted().are(0, 1, 2))
+	})
+}

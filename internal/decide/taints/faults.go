@@ -146,7 +146,7 @@ func (r *Rule) reportedFaults(node *corev1.Node, observed Observed) (faults []da
 	return faults
 }
 
-// conditionFaults returns the checks that give a condition its status, followed by what the condition itself shows.
+// conditionFaults returns the checks that give a condition its status, or else what the condition itself shows.
 func conditionFaults(node *corev1.Node, required readinessv1alpha1.ConditionRequirement, status corev1.ConditionStatus, checks []fettlev1alpha1.HostCheck) (faults []datedFault) {
 	if !isValidStatus(status) {
 		status = corev1.ConditionUnknown
@@ -168,7 +168,11 @@ func conditionFaults(node *corev1.Node, required readinessv1alpha1.ConditionRequ
 			faults = append(faults, datedFault{Fault: f, since: c.Since.Time})
 		}
 	}
-	return append(faults, datedFault{Fault: shown, since: condition.LastTransitionTime.Time})
+	ofCondition := datedFault{Fault: shown, since: condition.LastTransitionTime.Time}
+	if slices.ContainsFunc(faults, ofCondition.isSame) { // the time of the condition can be that of an earlier fault
+		return faults
+	}
+	return append(faults, ofCondition)
 }
 
 // faultOf returns the fault for which a repair was created.
