@@ -179,7 +179,7 @@ spec:
                 type: string
               limitPerFault:
                 description: |-
-                  limitPerFault lets one fault close at most 20% of a pool, or three nodes if that is more, but never more than half, rounded up.
+                  limitPerFault lets one fault close 20% of a pool, and beyond that three nodes a day, but never more than half, rounded up.
                   With disruption.wholeRacks in the FleetPolicy, the fault of one rack may close all of it.
                   A fault is a check and its reason, or else the failing condition or object. A pool is all nodes that have or had GPUs, or all
                   others, whatever the rule selects. Nodes that repairs have cordoned for the fault count, and those that a person had taken out
