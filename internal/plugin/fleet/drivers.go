@@ -14,9 +14,10 @@ import (
 )
 
 const (
-	// ReasonTaintNotTolerated and ReasonUpgradesStalled are the reasons of a driver that lacks a toleration.
+	// ReasonTaintNotTolerated is the reason of a driver that lacks a toleration.
 	ReasonTaintNotTolerated = "TaintNotTolerated"
-	ReasonUpgradesStalled   = "DriverUpgradesStalled"
+	// ReasonUpgradesStalled replaces it if that stalls the upgrades of the driver.
+	ReasonUpgradesStalled = "DriverUpgradesStalled"
 	// DaemonSetLink is the kind of the links about drivers and device plugins.
 	DaemonSetLink = "daemonset"
 )

@@ -64,8 +64,8 @@ func DriverSpec(fields string) string {
 // GPUDriver adds the driver of the GPU Operator.
 var GPUDriver = DriverOf("nvidia.com", "ClusterPolicy", "cp", "app: nvidia-driver-daemonset")
 
+// Changes that concern the DaemonSets of drivers.
 const (
-	// DRAPlugin adds NVIDIA's DRA driver. The other changes concern such DaemonSets too.
 	DRAPlugin    = `otherDaemonSets: [{metadata: {namespace: ns, name: dra-driver-nvidia-gpu-kubelet-plugin}, spec: {template: {spec: {containers: [{name: gpus}]}}}}]`
 	StoppedDRA   = `hosts: [{status: {stoppedDRADriver: gpu.nvidia.com}}]`
 	Misscheduled = `otherDaemonSets: [{status: {numberMisscheduled: 1}}]`
@@ -175,8 +175,8 @@ func FailingCheck(check, reason string) string {
 	return fmt.Sprintf(`hosts: [{status: {health: {status: Degraded, checks: [{check: %q, reason: %s}]}}}]`, check, reason)
 }
 
+// Changes in which a node has a fault.
 const (
-	// CNIFails is a change in which the CNI check fails.
 	CNIFails     = `hosts: [{status: {health: {status: Degraded, reason: CNIConfigMissing, checks: [{check: cni, status: degraded, reason: CNIConfigMissing}]}}}]`
 	GPULostTaint = `nodes: [{status: {conditions: [{}, {status: "False", reason: GPULost}]}}]`
 )
