@@ -238,3 +238,15 @@ func TestFleetClosesNoFurtherNodeWhenAStormFlaps(t *testing.T) {
 		}
 	})
 }
+
+func TestFleetOfEightKeepsHalfOpenBesideANodeThatWaitsForAPart(t *testing.T) {
+	t.Parallel()
+	tier.Integration(t)
+	fleetSetup{gpuNodes: 8}.run(t, func(g *gpuFleet) {
+		g.fail(failedRemap, 0)
+		g.after(25*time.Hour, g.closed().are(0))
+		g.startJobs(span(1, 8)...)
+		g.fail(failedRemap, span(1, 8)...)
+		g.after(time.Hour, g.closed().number(4), g.closed().include(0), g.evicted().none(), g.stormsNumber(1))
+	})
+}

@@ -35,7 +35,7 @@ func StartOf(host *fettlev1alpha1.Host, check, reason string, since time.Time) S
 	return start
 }
 
-// Earliest returns the earlier of two starts of a fault. A zero one is unknown.
+// Earliest returns the earlier of two times, and ignores a zero one.
 func Earliest(a, b time.Time) time.Time {
 	if a.IsZero() || !b.IsZero() && b.Before(a) {
 		return b

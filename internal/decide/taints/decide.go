@@ -7,6 +7,8 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
+
+	"github.com/fettle-dev/fettle/internal/decide/spread"
 )
 
 // Decision is the change to make to a node. All its parts must be applied in one write.
@@ -148,7 +150,7 @@ func evaluateRules(node *corev1.Node, rules *Rules, observed Observed) evaluatio
 	selecting := rules.Selecting(node)
 	eval := evaluation{claims: make(map[ID]claim, len(selecting)), boot: verifiedBoot(node, selecting, observed.History)}
 	for _, rule := range selecting {
-		eval.due = earliest(eval.due, rule.due(node, observed))
+		eval.due = spread.Earliest(eval.due, rule.due(node, observed))
 		if rule.Frozen {
 			continue
 		}
@@ -335,21 +337,13 @@ func (r *Rule) due(node *corev1.Node, observed Observed) time.Time {
 	}
 	for _, required := range r.Requirements {
 		if required.MaxAge != nil {
-			due = earliest(due, observed.History.expires(required, node, observed.Now))
+			due = spread.Earliest(due, observed.History.expires(required, node, observed.Now))
 		}
 		if h, exists := observed.History.debounces[r.debounceKey(required)]; exists && h.met != h.effective {
-			due = earliest(due, h.due(required.For))
+			due = spread.Earliest(due, h.due(required.For))
 		}
 	}
 	return due
-}
-
-// earliest returns the earlier of two times. A zero time means never.
-func earliest(a, b time.Time) time.Time {
-	if a.IsZero() || !b.IsZero() && b.Before(a) {
-		return b
-	}
-	return a
 }
 
 // withLimit returns the rules that have a limit. They remember a node that they no longer select. Otherwise,

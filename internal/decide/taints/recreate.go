@@ -5,6 +5,8 @@ import (
 	"time"
 
 	"k8s.io/apimachinery/pkg/types"
+
+	"github.com/fettle-dev/fettle/internal/decide/spread"
 )
 
 // Departed is a deleted rule that may be recreated under the same name.
@@ -26,7 +28,7 @@ func (s *evaluation) awaitDeparted(departed []Departed, now time.Time) {
 	for _, d := range departed {
 		if now.Before(d.Until) {
 			s.departed = append(s.departed, d.Rule.UIDs()...)
-			s.due = earliest(s.due, d.Until)
+			s.due = spread.Earliest(s.due, d.Until)
 		}
 	}
 }
