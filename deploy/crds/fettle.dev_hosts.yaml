@@ -100,9 +100,10 @@ spec:
                       minLength: 1
                       type: string
                     reason:
-                      description: reason is the reason of the fault, such as FanFailed,
-                        or one of its codes, such as Xid119. A reason covers all of
-                        its codes.
+                      description: |-
+                        reason is the reason of the fault, such as FanFailed, or one of its codes, such as Xid119. A reason covers all of its codes.
+                        FanFailed and PowerSupplyFailed also cover a failed part that is redundant. FanRedundancyLost and PowerRedundancyLost cover one
+                        only together with part.
                       maxLength: 63
                       pattern: ^[A-Z][A-Za-z0-9]*$
                       type: string
@@ -268,8 +269,9 @@ spec:
                       maxLength: 253
                       type: string
                     class:
-                      description: class is Broken, NeedsService, NotHardware or ForInformation.
-                        All but the last mean that the node should take no new job.
+                      description: class is Broken, NeedsService, NotHardware, NeedsVisit
+                        or ForInformation. The first three mean that the node should
+                        take no new job.
                       maxLength: 32
                       type: string
                     codes:
@@ -318,19 +320,25 @@ spec:
                       maxItems: 64
                       type: array
                       x-kubernetes-list-type: atomic
+                    podsComplete:
+                      description: |-
+                        podsComplete is true for an open fault if no other pod has the GPU. It is false if the kubelet could not be queried, if it
+                        has assigned a device whose GPU is unknown, or if the names do not fit.
+                      type: boolean
                     reason:
                       description: reason is the reason of the check.
                       maxLength: 1024
                       type: string
                     releaseID:
                       description: |-
-                        releaseID is set while the check no longer finds a remembered fault. The agent ends the fault when the Host's annotation
-                        fettle.dev/released-faults lists this ID.
+                        releaseID is set while a remembered fault is silenced, or its check no longer finds it. The agent ends the fault when the Host's
+                        annotation fettle.dev/released-faults lists this ID.
                       maxLength: 32
                       type: string
                     remembered:
-                      description: remembered is true for an open fault that a reboot
-                        hides but cannot cure. It ends with a new part or a release.
+                      description: |-
+                        remembered is true for an open fault that a reboot hides but cannot cure. It ends with a new part or a release. A silenced one
+                        counts again after its silence.
                       type: boolean
                     repeats:
                       description: repeats is how often the fault has returned.
@@ -673,8 +681,8 @@ spec:
                           type: string
                         class:
                           description: |-
-                            class is Broken, NeedsService, NotHardware or ForInformation. All but the last mean that the node should take no new job. It is
-                            absent while the status is unknown.
+                            class is Broken, NeedsService, NotHardware, NeedsVisit or ForInformation. The first three mean that the node should take no new
+                            job. It is absent while the status is unknown.
                           maxLength: 32
                           type: string
                         codes:

@@ -148,9 +148,10 @@ spec:
                 minLength: 1
                 type: string
               reason:
-                description: reason is the reason of the fault, such as FanFailed,
-                  or one of its codes, such as Xid119. A reason covers all of its
-                  codes.
+                description: |-
+                  reason is the reason of the fault, such as FanFailed, or one of its codes, such as Xid119. A reason covers all of its codes.
+                  FanFailed and PowerSupplyFailed also cover a failed part that is redundant. FanRedundancyLost and PowerRedundancyLost cover one
+                  only together with part.
                 maxLength: 63
                 pattern: ^[A-Z][A-Za-z0-9]*$
                 type: string

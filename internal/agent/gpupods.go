@@ -18,7 +18,7 @@ const (
 )
 
 // gpuPodLister returns the pods that have each of the parts.
-type gpuPodLister func(ctx context.Context, parts []string) (map[string][]string, error)
+type gpuPodLister func(ctx context.Context, parts []string) (health.GPUPods, error)
 
 // gpuPodWatch queries the kubelet for the pods of faulty GPUs. It has its own goroutine, so that no report waits for the kubelet.
 type gpuPodWatch struct {
@@ -57,7 +57,7 @@ func (w *gpuPodWatch) faultyParts() (parts []string) {
 }
 
 // run passes each response to note until ctx is canceled.
-func (w *gpuPodWatch) run(ctx context.Context, note func(byPart map[string][]string)) {
+func (w *gpuPodWatch) run(ctx context.Context, note func(health.GPUPods)) {
 	var again <-chan time.Time
 	var failing bool
 	for {
@@ -85,11 +85,11 @@ func (w *gpuPodWatch) run(ctx context.Context, note func(byPart map[string][]str
 	}
 }
 
-func (p *components) listGPUPods(ctx context.Context, parts []string) (map[string][]string, error) {
+func (p *components) listGPUPods(ctx context.Context, parts []string) (health.GPUPods, error) {
 	return gpu.ListPods(ctx, p.env, p.hardware.Current(), parts)
 }
 
 // notePods calls Engine.NotePods. It returns immediately and may be called from any goroutine.
-func (d *healthLoop) notePods(byPart map[string][]string) {
-	d.scheduler.Do(func() { d.afterUpdate(d.engine.NotePods(byPart, time.Now())) })
+func (d *healthLoop) notePods(found health.GPUPods) {
+	d.scheduler.Do(func() { d.afterUpdate(d.engine.NotePods(found, time.Now())) })
 }

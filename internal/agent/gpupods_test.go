@@ -32,13 +32,13 @@ func TestPodsAreListedOnlyDuringAFault(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newLoopFixture(t, health.Snapshot{}, func(add func(scheduler.Check, health.Check), c *loopFixture) { add(c.check("a", "x/A", nil)) })
 		var calls atomic.Int32
-		watch := newGPUPodWatch(func(ctx context.Context, parts []string) (map[string][]string, error) {
+		watch := newGPUPodWatch(func(ctx context.Context, parts []string) (health.GPUPods, error) {
 			n := calls.Add(1)
 			if n <= 2 { // the kubelet hangs
 				<-ctx.Done()
-				return nil, ctx.Err()
+				return health.GPUPods{}, ctx.Err()
 			}
-			return map[string][]string{parts[0]: {fmt.Sprint("n/", min(n, 4))}}, nil
+			return health.GPUPods{ByPart: map[string][]string{parts[0]: {fmt.Sprint("n/", min(n, 4))}}}, nil
 		}, c.opts.log)
 		c.opts.onGPUFaults = watch.setFaults
 		go watch.run(t.Context(), c.notePods)

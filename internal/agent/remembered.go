@@ -13,7 +13,6 @@ import (
 	"github.com/fettle-dev/fettle/internal/health"
 	"github.com/fettle-dev/fettle/internal/host/hostfs"
 	"github.com/fettle-dev/fettle/internal/probes"
-	"github.com/fettle-dev/fettle/internal/probes/bmc"
 	"github.com/fettle-dev/fettle/internal/statefile"
 )
 
@@ -47,8 +46,8 @@ func (p *components) releaseFaults(host *fettlev1alpha1.Host) {
 	})
 }
 
-// clearFaults ends the remembered faults of the named checks, or of all. If bmc is named, it forgets the failed parts that have no
-// reading, because they may have been removed for good.
+// clearFaults ends the remembered faults of the named checks, or of all. A named check also forgets the parts that it no
+// longer finds, because they may have been removed for good.
 func (p *components) clearFaults(ctx context.Context, names []string) (api.ClearedFaults, error) {
 	isNamed := func(check string) bool { return len(names) == 0 || slices.Contains(names, check) }
 	var result api.ClearedFaults
@@ -60,9 +59,9 @@ func (p *components) clearFaults(ctx context.Context, names []string) (api.Clear
 		}
 		result.Ended = p.release(func(f fettlev1alpha1.HostFault) bool { return isNamed(f.Check) })
 		result.Remaining = slices.DeleteFunc(p.health.engine.Report().Faults, func(f fettlev1alpha1.HostFault) bool { return !f.Remembered || !isNamed(f.Check) })
-		if slices.Contains(names, bmc.Check.Name) {
-			p.env.Replacements.Add(probes.Released)
-			p.health.scheduler.Trigger(bmc.Check.Name)
+		for _, name := range names {
+			p.env.Replacements.Add(probes.Released(name))
+			p.health.scheduler.Trigger(name)
 		}
 	}); err != nil {
 		return api.ClearedFaults{}, err

@@ -81,9 +81,9 @@ func (e *Engine) SetHardware(hardware *fettlev1alpha1.HostHardware, at time.Time
 func (e *Engine) GPUFaults() []GPUFault { return e.record.GPUFaults() }
 
 // NotePods calls Record.NotePods for each part, and reports whether Report may have changed.
-func (e *Engine) NotePods(byPart map[string][]string, at time.Time) (changed bool) {
-	for part, pods := range byPart {
-		e.record.NotePods(part, pods)
+func (e *Engine) NotePods(found GPUPods, at time.Time) (changed bool) {
+	for part, pods := range found.ByPart {
+		e.record.NotePods(part, pods, found.Complete)
 	}
 	return e.settle(at)
 }

@@ -83,6 +83,7 @@ func (r *Record) Boot(id string, at time.Time) {
 	r.update(func(f *Fault) {
 		if f.IsOpen() && f.BootID != id {
 			f.Confirmed = time.Time{}
+			f.PodsComplete = false
 			f.allowRelease(at)
 		}
 	})
@@ -116,24 +117,36 @@ func (r *Record) Observe(c *Check, o Observation, at time.Time) {
 	if c.DryRun {
 		return
 	}
-	// A hidden fault is recorded only if the reboot for the worse one would erase it.
-	for o.Hidden != nil && (o.Hidden.Reason == o.Reason || !c.reason(o.Hidden.Reason, o.Hidden.Verdict).OutlivesReboot) {
-		o.Hidden = o.Hidden.Hidden
-	}
+	found := c.worthRecording(o.Result)
+	o.Result = First(found...)
 	before := r.revision
 	r.update(func(f *Fault) {
 		if f.countsFor(c.Name) && !o.shows(f) {
 			r.miss(c, f, o, at)
 		}
 	})
-	r.open(c, o.Result, at)
-	if o.Hidden != nil {
-		r.open(c, c.Severity.cap(*o.Hidden), at)
+	for i, one := range found {
+		if i > 0 {
+			one = c.Severity.cap(one)
+		}
+		r.open(c, one, at)
 	}
 	if r.revision != before {
 		r.followParts(at)
 		r.prune(at)
 	}
+}
+
+// worthRecording returns a result, and the hidden ones that a technician needs or that the reboot for the worse one would erase.
+func (c *Check) worthRecording(r Result) (kept []Result) {
+	for i, one := range r.All() {
+		reason := c.reason(one.Reason, one.Verdict)
+		lasts := reason.OutlivesReboot || reason.Class == reasons.NeedsVisit && !one.NoVisit
+		if i == 0 || lasts && one.Reason != r.Reason {
+			kept = append(kept, one)
+		}
+	}
+	return kept
 }
 
 // isFault reports whether a result is a fault of the host.
@@ -179,6 +192,12 @@ func (r *Record) open(c *Check, found Result, at time.Time) {
 			f.Confirmed = wallTime(at)
 		}
 		f.Class = reason.ClassAt(reasons.Severity(found.Verdict), at.Sub(f.Confirmed))
+		if found.NoVisit {
+			f.Class = reasons.ForInformation
+		}
+		if before.Class == reasons.ForInformation && f.Class == reasons.NeedsVisit { // its ticket waits from now
+			f.Start = toSeconds(at)
+		}
 		f.Remembered = (reason.OutlivesReboot || found.Remembered) && f.Class.StopsJobs()
 		if found.Remembered {
 			f.allowRelease(at)
@@ -257,13 +276,18 @@ func (f *Fault) allowRelease(at time.Time) {
 	}
 }
 
-// Release ends the selected remembered faults that their checks no longer find, and returns them.
+// Release ends the selected remembered faults that are silenced, or that their checks no longer find, and returns them.
 func (r *Record) Release(selected func(fettlev1alpha1.HostFault) bool, at time.Time) (ended []fettlev1alpha1.HostFault) {
 	r.update(func(f *Fault) {
-		if f.ReleaseID != "" && selected(f.HostFault) {
-			r.end(f, fettlev1alpha1.FaultReleased, at)
-			ended = append(ended, f.HostFault)
+		if f.ReleaseID == "" || !selected(f.HostFault) {
+			return
 		}
+		if f.Silenced { // the entry keeps the occurrence quiet, which the check may still find
+			f.forget()
+		} else {
+			r.end(f, fettlev1alpha1.FaultReleased, at)
+		}
+		ended = append(ended, f.HostFault)
 	})
 	return ended
 }
@@ -273,8 +297,17 @@ func (r *Record) end(f *Fault, how fettlev1alpha1.FaultEnd, at time.Time) {
 	f.End = new(toSeconds(at))
 	f.EndedBy = how
 	f.Pods = slices.Clone(f.Pods[:min(len(f.Pods), maxEndedPods)])
+	f.PodsComplete = false
+	f.forget()
+}
+
+// forget drops what an entry has only while it is remembered.
+func (f *Fault) forget() {
 	f.Remembered = false
 	f.ReleaseID = ""
+	f.Parts = nil
+	f.Message = ""
+	f.KernelLog = ""
 }
 
 // update calls change for each entry.

@@ -18,6 +18,14 @@ const (
 // GPUFault identifies a fault that stops the jobs of a GPU. Part is empty if it stops those of all GPUs.
 type GPUFault struct{ Check, Reason, Part string }
 
+// GPUPods is a response of the kubelet.
+type GPUPods struct {
+	// ByPart has the pods of each GPU, as NAMESPACE/NAME.
+	ByPart map[string][]string
+	// Complete is false if a pod has a device whose GPU is unknown.
+	Complete bool
+}
+
 // GPUFaults returns the faults for whose parts the caller should call NotePods.
 func (r *Record) GPUFaults() (all []GPUFault) {
 	add := func(f *Fault) {
@@ -52,14 +60,16 @@ func (c *Check) stopsAllGPUs(reason reasons.Reason, part string) bool {
 }
 
 // NotePods adds the pods that have a GPU now, as NAMESPACE/NAME, to the open faults of that part that stop jobs. The empty part stands
-// for all GPUs.
-func (r *Record) NotePods(part string, pods []string) {
+// for all GPUs. complete is true if no other pod can have the GPU.
+func (r *Record) NotePods(part string, pods []string, complete bool) {
 	holders := slices.Compact(slices.Sorted(slices.Values(pods)))
+	all := len(holders)
 	holders = slices.DeleteFunc(holders, func(pod string) bool { return len(pod) > maxPodName })
 	holders = holders[:min(len(holders), maxPods)]
 	note := func(f *Fault) {
 		if f.Part == part && (part != "" || f.AllGPUs) {
 			f.setHolders(holders)
+			f.PodsComplete = complete && part != "" && len(holders) == all
 		}
 	}
 	r.update(func(f *Fault) {

@@ -77,7 +77,7 @@ func TestFaultsCollectTheirPods(t *testing.T) {
 				case isList:
 					for _, f := range e.GPUFaults() {
 						queries++
-						e.NotePods(map[string][]string{f.Part: strings.Fields(strings.ReplaceAll(pods, ",", " "))}, podsTime)
+						e.NotePods(health.GPUPods{ByPart: map[string][]string{f.Part: strings.Fields(strings.ReplaceAll(pods, ",", " "))}}, podsTime)
 					}
 				case step == "restart" || step == "reboot":
 					var saved health.Snapshot
@@ -118,8 +118,8 @@ func TestHoldersWinWhenPodsDoNotFit(t *testing.T) {
 			for i := range 10 {
 				holders = append(holders, fmt.Sprintf("n/%0*d", tc.nameLength, 10*round+i))
 			}
-			r.NotePods("gpu0", holders[:9])
-			r.NotePods("gpu1", holders[9:])
+			r.NotePods("gpu0", holders[:9], true)
+			r.NotePods("gpu1", holders[9:], true)
 		}
 		list := r.List()
 		if encoded, _ := json.Marshal(list); len(list) != tc.checks+1 || len(encoded) > health.MaxFaultBytes || len(list[0].Pods) > 64 {
@@ -165,7 +165,7 @@ func TestEndedFaultsLeaveSpaceForHolders(t *testing.T) {
 	}
 	r.Observe(new(cardCheck()), broken, podsTime)
 	holders := []string{"a/" + strings.Repeat("x", 200), "b/" + strings.Repeat("x", 200)}
-	r.NotePods("gpu0", holders)
+	r.NotePods("gpu0", holders, true)
 	if list := r.List(); len(list) > 60 || !slices.Equal(list[0].Pods, holders) {
 		t.Errorf("%d faults, and the open one has the pods %v", len(list), list[0].Pods)
 	}

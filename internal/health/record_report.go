@@ -28,9 +28,12 @@ const ClearFaultsCommand = "nodeagent clear-faults"
 // Apply returns the state of a check with its class. A remembered fault takes the place of any result that is not worse.
 func (r *Record) Apply(c *Check, state CheckState) CheckState {
 	state.Class = c.reason(state.Reason, state.Verdict).ClassAt(reasons.Severity(state.Verdict), 0)
+	if state.Class == reasons.NeedsVisit { // the record decides, because a restored result lacks NoVisit
+		state.Class = reasons.ForInformation
+	}
 	for i := range r.faults {
 		f := &r.faults[i]
-		if f.Check != c.Name || !f.IsOpen() {
+		if !f.countsFor(c.Name) {
 			continue
 		}
 		heldByFlapping := state.Reason == ReasonFlapping && state.Verdict == f.Verdict
@@ -41,7 +44,7 @@ func (r *Record) Apply(c *Check, state CheckState) CheckState {
 			state.Result = f.result()
 			state.Since = f.Start.Time
 			state.Class = f.Class
-		case f.Class.StopsJobs() && (f.Reason == state.Reason || heldByFlapping):
+		case f.Class.StopsJobs() && (f.Reason == state.Reason || heldByFlapping), f.Class == reasons.NeedsVisit && f.Reason == state.Reason:
 			state.Class = f.Class
 		}
 	}
@@ -100,6 +103,8 @@ func (r *Record) List() (list []fettlev1alpha1.HostFault) {
 	}
 	for i, pods := range fitPods(ranked[:len(list)], free) {
 		list[i].Pods = pods
+		isMissing := func(pod string) bool { return !slices.Contains(pods, pod) }
+		list[i].PodsComplete = list[i].PodsComplete && !slices.ContainsFunc(ranked[i].Holders, isMissing)
 	}
 	return list
 }
@@ -139,6 +144,7 @@ func (r *Record) ranked() []*Fault {
 			trueFirst(a.Remembered, b.Remembered),
 			trueFirst(a.Class.OfHardware(), b.Class.OfHardware()),
 			trueFirst(a.Class.StopsJobs(), b.Class.StopsJobs()),
+			trueFirst(a.Class == reasons.NeedsVisit, b.Class == reasons.NeedsVisit),
 			b.Start.Compare(a.Start.Time),
 		)
 	})

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/reasons"
 )
 
 // silencedLinger is how long a silenced fault must be gone before its entry ends, so that one that flickers causes no writes.
@@ -36,30 +37,83 @@ func (r *Record) hasSilence(c *Check, f fettlev1alpha1.HostFault, at time.Time) 
 }
 
 // EndSilenced ends the open faults of a check that silences cover, and reports whether there were any. A fault that has other codes
-// too keeps those.
+// too keeps those. A remembered one moves to its silenced entry.
 func (r *Record) EndSilenced(c *Check, at time.Time) (ended bool) {
+	var remembered []Fault
 	r.update(func(f *Fault) {
 		if !f.countsFor(c.Name) {
 			return
 		}
 		silenced, counted := f.Split(func(one fettlev1alpha1.HostFault) bool { return r.hasSilence(c, one, at) })
 		ended = ended || silenced != nil
+		if silenced != nil && f.Remembered && c.reason(f.Reason, f.Verdict).OutlivesReboot {
+			remembered = append(remembered, f.withCodes(silenced.Codes))
+		}
 		if counted == nil {
 			r.end(f, fettlev1alpha1.FaultSilenced, at)
 			return
 		}
 		f.Codes = counted.Codes
 	})
+	for _, f := range remembered {
+		r.moveMemory(f, fettlev1alpha1.ClassForInformation, at)
+	}
 	return ended
 }
 
-// isSilenced reports whether one fault of a result is only information. A fault that outlives a reboot stays so after its silence,
-// until it occurs again: its check finds the old occurrence for the rest of the boot.
+func (f Fault) withCodes(codes fettlev1alpha1.FaultCodes) Fault {
+	f.Codes = codes
+	return f
+}
+
+// moveMemory continues a remembered fault in its silenced entry, or a silenced one in the entry that counts.
+func (r *Record) moveMemory(from Fault, class fettlev1alpha1.FaultClass, at time.Time) {
+	f := r.entry(fettlev1alpha1.HostFault{Check: from.Check, Reason: from.Reason, Part: from.Part, Start: toSeconds(at), Silenced: !from.Silenced})
+	f.Codes = mergeCodes(f.Codes, from.Codes)
+	if !f.Remembered {
+		f.Class = class
+		f.Serial = from.Serial
+		f.Verdict = from.Verdict
+		f.Condition = from.Condition
+		f.Message = from.Message
+		f.KernelLog = from.KernelLog
+		f.Parts = from.Parts
+		f.BootID = from.BootID
+		f.Remembered = true
+		f.allowRelease(at)
+	}
+	r.revision++
+}
+
+// resumeRemembered lets the remembered faults of a check count again whose silence has ended.
+func (r *Record) resumeRemembered(c *Check, at time.Time) {
+	for i := range r.faults {
+		f := &r.faults[i]
+		if !f.Silenced || !f.Remembered || f.Check != c.Name {
+			continue
+		}
+		silenced, counted := f.Split(func(one fettlev1alpha1.HostFault) bool { return r.hasSilence(c, one, at) })
+		if counted == nil {
+			continue
+		}
+		memory := f.withCodes(counted.Codes)
+		if silenced == nil {
+			r.end(f, fettlev1alpha1.FaultSuperseded, at)
+		} else {
+			f.Codes = silenced.Codes
+		}
+		reason := c.reason(memory.Reason, memory.Verdict)
+		r.moveMemory(memory, reason.ClassAt(reasons.Severity(memory.Verdict), reason.Grace), at)
+	}
+}
+
+// isSilenced reports whether one fault of a result is only information. A fault that outlives a reboot stays so if it was released
+// during its silence, until it occurs again: its check finds the old occurrence for the rest of the boot.
 func (r *Record) isSilenced(c *Check, found Result, fault fettlev1alpha1.HostFault, at time.Time) bool {
 	fault.Silenced = true
 	wasSilenced := func(f Fault) bool {
 		sameOccurrence := f.Occurrence != "" && f.BootID == r.bootID && f.Occurrence == found.Occurrences.of(fault.Part)
-		return sameOccurrence && f.is(fault) && f.hasCodes(fault.Codes) && !r.hasOtherPart(&f)
+		return sameOccurrence && !f.Remembered && f.is(fault) && f.hasCodes(fault.Codes) && !r.hasOtherPart(&f)
 	}
 	return r.hasSilence(c, fault, at) || slices.ContainsFunc(r.faults, wasSilenced)
 }
@@ -135,6 +189,7 @@ func countingClauses(r Result, counting, silenced []fettlev1alpha1.HostFault) []
 
 // Filter records the silenced faults of a run, and returns the result that counts.
 func (r *Record) Filter(c *Check, run Result, at time.Time) Result {
+	r.resumeRemembered(c, at)
 	counted, silenced := r.split(c, run, at)
 	if c.DryRun || c.Severity == SeverityInfo {
 		silenced = nil
@@ -145,7 +200,7 @@ func (r *Record) Filter(c *Check, run Result, at time.Time) Result {
 	}
 	for i := range r.faults {
 		f := &r.faults[i]
-		if !f.Silenced || f.Check != c.Name || !f.IsOpen() || !run.hasFinding() {
+		if !f.Silenced || f.Check != c.Name || !f.IsOpen() || f.Remembered || !run.hasFinding() {
 			continue
 		}
 		f.lastFound = cmp.Or(f.lastFound, at)
@@ -171,11 +226,25 @@ func (r *Record) openSilenced(c *Check, found Result, at time.Time) {
 	f.lastFound = at
 	before := *f
 	f.Codes = found.Codes.of(f.Part)
+	if f.Remembered {
+		f.Codes = mergeCodes(before.Codes, f.Codes)
+	}
 	f.Serial = cmp.Or(r.presentSerial(f.HostFault), f.Serial)
 	f.Class = fettlev1alpha1.ClassForInformation
 	f.BootID = r.bootID
-	if c.reason(found.Reason, found.Verdict).OutlivesReboot {
+	found = c.Severity.cap(found)
+	if reason := c.reason(found.Reason, found.Verdict); reason.OutlivesReboot {
 		f.Occurrence = cmp.Or(found.Occurrences.of(f.Part), f.Occurrence)
+		isNew := f.Occurrence != before.Occurrence || f.BootID != before.BootID
+		if isNew && reason.ClassAt(reasons.Severity(found.Verdict), reason.Grace).StopsJobs() {
+			f.Remembered = true
+			f.Verdict = found.Verdict
+			f.Condition = c.DefaultCondition
+			f.Message = Normalise(found.Message)
+			f.KernelLog = found.KernelLog
+			f.allowRelease(at)
+			r.followParts(at)
+		}
 	}
 	if !f.Equal(before) {
 		r.revision++

@@ -41,6 +41,8 @@ type Result struct {
 	// Remembered is true if the check can no longer observe the fault, and reports it from its own memory. A release then ends
 	// it, and the check must forget its subjects.
 	Remembered bool
+	// NoVisit lowers a reason that needs a visit to information, because the host may have been built this way.
+	NoVisit bool
 	// Hidden is the failing result that the check would report without this one, or nil; see First.
 	Hidden *Result
 	// TimedOut is true if the run used up its timeout. The scheduler sets it.

@@ -5,12 +5,12 @@ import "sync"
 // Cables stands for the cables of all RDMA ports in Replacements.
 const Cables = "cables"
 
-// Released stands in Replacements for `nodeagent clear-faults bmc`. Checks then forget the failed parts that they can no
-// longer observe, because those may have been removed on purpose.
-const Released = "released"
+// Released stands in Replacements for `nodeagent clear-faults CHECK`. The check then forgets the parts that it can no longer observe,
+// because those may have been removed on purpose.
+func Released(check string) string { return "cleared " + check }
 
 // ReleasedPart stands in Replacements for the release of a remembered fault; see health.Result.Remembered.
-func ReleasedPart(part string) string { return Released + " " + part }
+func ReleasedPart(part string) string { return "released " + part }
 
 // Replacements lists the parts that were replaced, so that checks discard their history. A nil value lists none. It is safe
 // for concurrent use.

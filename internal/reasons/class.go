@@ -14,6 +14,7 @@ const (
 	Broken         = fettlev1alpha1.ClassBroken
 	NeedsService   = fettlev1alpha1.ClassNeedsService
 	NotHardware    = fettlev1alpha1.ClassNotHardware
+	NeedsVisit     = fettlev1alpha1.ClassNeedsVisit
 	ForInformation = fettlev1alpha1.ClassForInformation
 )
 
@@ -41,6 +42,16 @@ const (
 	ForLife Lifetime = "forLife"
 )
 
+// Reach states which running jobs a fault breaks. Without one, those are the jobs of the GPUs that it names, or else all.
+type Reach string
+
+const (
+	// AllJobs means that the fault is one of the whole node, even if it names GPUs.
+	AllJobs Reach = "allJobs"
+	// NoJobs means that only new jobs fail.
+	NoJobs Reach = "noJobs"
+)
+
 // Values of Reason.StaysOpen that several checks share.
 const (
 	PodMayFix  = "a pod may bring the fix, and a taint would keep it off the node"
@@ -62,6 +73,8 @@ func (r Reason) ClassAt(verdict Severity, lasted time.Duration) Class {
 		return NeedsService
 	case applies && r.Driver == DriverAbsent && r.Severity == Degraded: // not fatal only because that would taint the node
 		return NotHardware
+	case r.Class == NeedsVisit:
+		return NeedsVisit
 	case verdict == Degraded:
 		return ForInformation
 	case applies && r.Class == Broken:

@@ -48,6 +48,8 @@ type Reason struct {
 	Lasts Lifetime `json:"lasts,omitempty"`
 	// HangsJobs is true for a fault that needs service, but on which a running job may hang instead of ending.
 	HangsJobs bool `json:"hangsJobs,omitempty"`
+	// Reach limits the jobs that a repair evicts.
+	Reach Reach `json:"reach,omitempty"`
 	// AllGPUs is true if a fault that names no GPU stops all of them.
 	AllGPUs bool `json:"-"`
 	// Shortage is true for a degraded result about missing devices.

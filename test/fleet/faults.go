@@ -61,7 +61,12 @@ func (a *agent) recordFaults() (published []fettlev1alpha1.HostCheck) {
 		}
 	}
 	for address, pods := range a.gpuPods {
-		a.faults.NotePods(address, pods)
+		a.faults.NotePods(address, pods, true)
+	}
+	for _, f := range a.faults.GPUFaults() {
+		if len(a.gpuPods) > 0 && a.gpuPods[f.Part] == nil {
+			a.faults.NotePods(f.Part, nil, true)
+		}
 	}
 	slices.SortFunc(published, func(a, b fettlev1alpha1.HostCheck) int { return cmp.Compare(a.Check, b.Check) })
 	return published
@@ -104,7 +109,8 @@ func (f *Fleet) SetWorkOff(ctx context.Context, i int, reason string) error {
 	})
 }
 
-// AssignGPU makes the kubelet of node i name a pod, as NAMESPACE/NAME, among those of a GPU.
+// AssignGPU makes the kubelet of node i name a pod, as NAMESPACE/NAME, among those of a GPU. Before the first call, the
+// agent cannot query that kubelet.
 func (f *Fleet) AssignGPU(ctx context.Context, i int, address, pod string) error {
 	a := f.agents[i]
 	return a.change(ctx, func() { a.gpuPods[address] = append(a.gpuPods[address], pod) })

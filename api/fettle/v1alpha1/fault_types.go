@@ -18,6 +18,8 @@ const (
 	ClassNeedsService FaultClass = "NeedsService"
 	// ClassNotHardware means that new jobs would fail, and that software or configuration is the usual cause.
 	ClassNotHardware FaultClass = "NotHardware"
+	// ClassNeedsVisit means that a redundant part has failed or is about to. The node takes new jobs, and gets a ticket.
+	ClassNeedsVisit FaultClass = "NeedsVisit"
 	// ClassForInformation means that the node can take new jobs.
 	ClassForInformation FaultClass = "ForInformation"
 )
@@ -71,7 +73,7 @@ type HostFault struct {
 	// codes are the error codes of the latest occurrence, such as Xid119.
 	// +optional
 	Codes FaultCodes `json:"codes,omitempty"`
-	// class is Broken, NeedsService, NotHardware or ForInformation. All but the last mean that the node should take no new job.
+	// class is Broken, NeedsService, NotHardware, NeedsVisit or ForInformation. The first three mean that the node should take no new job.
 	Class FaultClass `json:"class"`
 	// start is when the latest occurrence started.
 	Start metav1.Time `json:"start"`
@@ -88,11 +90,12 @@ type HostFault struct {
 	// firstStart is when the first occurrence started, if there were several.
 	// +optional
 	FirstStart *metav1.Time `json:"firstStart,omitempty"`
-	// remembered is true for an open fault that a reboot hides but cannot cure. It ends with a new part or a release.
+	// remembered is true for an open fault that a reboot hides but cannot cure. It ends with a new part or a release. A silenced one
+	// counts again after its silence.
 	// +optional
 	Remembered bool `json:"remembered,omitempty"`
-	// releaseID is set while the check no longer finds a remembered fault. The agent ends the fault when the Host's annotation
-	// fettle.dev/released-faults lists this ID.
+	// releaseID is set while a remembered fault is silenced, or its check no longer finds it. The agent ends the fault when the Host's
+	// annotation fettle.dev/released-faults lists this ID.
 	// +kubebuilder:validation:MaxLength=32
 	// +optional
 	ReleaseID string `json:"releaseID,omitempty"`
@@ -107,6 +110,10 @@ type HostFault struct {
 	// +kubebuilder:validation:items:MaxLength=317
 	// +optional
 	Pods []string `json:"pods,omitempty"`
+	// podsComplete is true for an open fault if no other pod has the GPU. It is false if the kubelet could not be queried, if it
+	// has assigned a device whose GPU is unknown, or if the names do not fit.
+	// +optional
+	PodsComplete bool `json:"podsComplete,omitempty"`
 }
 
 // Workload is what owns a pod, such as a Job or a Deployment. A pod without an owner is its own workload.
@@ -160,7 +167,7 @@ func (f HostFault) Equal(o HostFault) bool {
 	return f.Check == o.Check && f.Reason == o.Reason && f.Part == o.Part && f.Serial == o.Serial && f.Class == o.Class &&
 		f.Start.Equal(&o.Start) && f.End.Equal(o.End) && f.EndedBy == o.EndedBy && f.Repeats == o.Repeats && f.FirstStart.Equal(o.FirstStart) &&
 		f.Remembered == o.Remembered && f.ReleaseID == o.ReleaseID && f.Silenced == o.Silenced && slices.Equal(f.Pods, o.Pods) &&
-		slices.Equal(f.Codes, o.Codes)
+		f.PodsComplete == o.PodsComplete && slices.Equal(f.Codes, o.Codes)
 }
 
 // Split divides a fault by its codes into what isSilenced selects and what still counts. Either can be nil. isSilenced gets the

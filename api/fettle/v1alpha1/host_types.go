@@ -191,8 +191,8 @@ type HostCheck struct {
 	Status string `json:"status"`
 	// reason is one of the documented reasons of the check.
 	Reason string `json:"reason"`
-	// class is Broken, NeedsService, NotHardware or ForInformation. All but the last mean that the node should take no new job. It is
-	// absent while the status is unknown.
+	// class is Broken, NeedsService, NotHardware, NeedsVisit or ForInformation. The first three mean that the node should take no new
+	// job. It is absent while the status is unknown.
 	// +optional
 	Class FaultClass `json:"class,omitempty"`
 	// message describes the problem. It leaves out numbers that change with every run.

@@ -58,6 +58,8 @@ type SilenceSpec struct {
 // SilencedFault selects faults of a host, for a limited time.
 type SilencedFault struct {
 	// reason is the reason of the fault, such as FanFailed, or one of its codes, such as Xid119. A reason covers all of its codes.
+	// FanFailed and PowerSupplyFailed also cover a failed part that is redundant. FanRedundancyLost and PowerRedundancyLost cover one
+	// only together with part.
 	// +kubebuilder:validation:MaxLength=63
 	// +kubebuilder:validation:Pattern=`^[A-Z][A-Za-z0-9]*$`
 	Reason string `json:"reason"`
@@ -81,8 +83,22 @@ func (s SilencedFault) IsActive(now time.Time) bool { return now.Before(s.Expire
 // Matches reports whether the silence selects a fault, or one of its codes. It ignores the time.
 func (s SilencedFault) Matches(f HostFault) bool {
 	ofCheck := s.Check == "" || s.Check == f.Check
-	ofReason := s.Reason == f.Reason || slices.Contains(f.Codes, s.Reason)
-	return ofCheck && ofReason && s.selectsPart(f)
+	return ofCheck && s.selectsReason(f) && s.selectsPart(f)
+}
+
+// CodeNotRedundant marks lost redundancy that a BMC reports for all fans or supplies together. Without it, the part has failed.
+const CodeNotRedundant = "NotRedundant"
+
+// failureReasons has the reason that a failed part gets once no other does its work.
+var failureReasons = map[string]string{"FanRedundancyLost": "FanFailed", "PowerRedundancyLost": "PowerSupplyFailed"}
+
+// selectsReason lets the silence of a failure cover a failed part whether or not it is redundant. A silence of lost redundancy must
+// name such a part.
+func (s SilencedFault) selectsReason(f HostFault) bool {
+	if failure, known := failureReasons[f.Reason]; known && f.Part != "" && !slices.Contains(f.Codes, CodeNotRedundant) {
+		return s.Reason == failure || s.Reason == f.Reason && s.Part != ""
+	}
+	return s.Reason == f.Reason || slices.Contains(f.Codes, s.Reason)
 }
 
 func (s SilencedFault) selectsPart(f HostFault) bool {

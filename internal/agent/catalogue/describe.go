@@ -172,6 +172,7 @@ var classNames = map[reasons.Class]string{
 	reasons.Broken:         "broken",
 	reasons.NeedsService:   "needs service",
 	reasons.NotHardware:    "not hardware",
+	reasons.NeedsVisit:     "needs a visit",
 	reasons.ForInformation: "for information",
 }
 

@@ -20,8 +20,8 @@ func newClearFaultsCommand() *cobra.Command {
 		Short: "End the faults that the agent remembers across reboots",
 		Long: `A reboot hides some faults without curing them, such as XidFatal or a machine check. The agent remembers these
 until their part has changed. After any other repair, this command ends them for the named checks, or for all. A
-fault that its check still finds stays open, so reboot first. If you name the check bmc, it forgets the failed fans
-and power supplies that have no reading. Run it as root on the host, or in the agent's pod.
+fault that its check still finds stays open, so reboot first. If you name the check bmc or interfaces, it forgets
+the fans, power supplies or bond members that are gone. Run it as root on the host, or in the agent's pod.
 
 Exit status: 0 no remembered fault remains; 1 a check still finds one; 2 the agent is unreachable or rejected the
 request.`,

@@ -43,9 +43,10 @@ func newTicketState(f *ticket.Fleet, now time.Time) (s ticketState) {
 // ticketTable lists the metrics of tickets and faults. The last three let other alerts leave out the nodes that have a ticket.
 var ticketTable = []*metric{
 	{
-		name: ticketMetric, kind: gauge, labels: []string{"node", "reason", "part", "ticket_group", "rack"}, read: readTickets,
-		help: fmt.Sprintf("1 for each node that `kubectl fettle ticket` lists, up to the oldest %d, with the fault that opened the ticket. "+
-			"The nodes of a storm or an incident share a ticket_group, and so do those that died in one clock hour. Otherwise it is the name of the node. "+
+		name: ticketMetric, kind: gauge, labels: []string{"node", "ticket", "reason", "part", "action", "ticket_group", "rack", "serving"}, read: readTickets,
+		help: fmt.Sprintf("1 for each node that `kubectl fettle ticket` lists, up to the oldest %d, with the ticket's ID and the fault that opened it. "+
+			"serving is true if the node has only lost redundancy, and absent otherwise. "+
+			"The nodes of a storm, an incident or a lost feed share a ticket_group, and so do those that died in one clock hour. Otherwise it is the name of the node. "+
 			"The nodes in the ticket of a rack have the label rack, and a group of their own.", maxTicketSeries),
 	},
 	{
@@ -58,11 +59,11 @@ var ticketTable = []*metric{
 	},
 	{
 		name: "fettle_silent_agent_tickets", kind: gauge, read: readSilentTickets,
-		help: "Number of nodes in " + ticketMetric + " whose agent has stopped reporting.",
+		help: "Number of nodes in " + ticketMetric + " whose agent has stopped reporting, without those that are serving.",
 	},
 	{
 		name: "fettle_rule_tickets", kind: gauge, labels: []string{ruleLabel}, read: readRuleTickets,
-		help: "Number of nodes in " + ticketMetric + " that the rule taints. Absent if there is none.",
+		help: "Number of nodes in " + ticketMetric + " that the rule taints, without those that are serving. Absent if there is none.",
 	},
 	{
 		name: "fettle_repair_shared_cause_tickets", kind: gauge, labels: []string{repairPolicyLabel, repairRuleLabel}, read: readIncidentTickets,
@@ -81,7 +82,11 @@ func readTickets(v clusterState, put emit) {
 		if t.OnlyInRack {
 			rack = t.Rack.Name
 		}
-		put(1, t.Node, labelValue(t.Reason), labelValue(strings.Join(t.Parts, ", ")), labelValue(t.Group()), labelValue(rack))
+		serving := ""
+		if t.Serving {
+			serving = "true"
+		}
+		put(1, t.Node, t.ID, labelValue(t.Reason), labelValue(strings.Join(t.Parts, ", ")), labelValue(t.Action()), labelValue(t.Group()), labelValue(rack), serving)
 	}
 }
 
@@ -107,7 +112,7 @@ func readSilentTickets(v clusterState, put emit) {
 	}
 	count := 0
 	for _, t := range v.tickets {
-		if t.Health.Agent != nil && !t.Health.Reporting {
+		if !t.Serving && t.Health.Agent != nil && !t.Health.Reporting {
 			count++
 		}
 	}
@@ -117,7 +122,7 @@ func readSilentTickets(v clusterState, put emit) {
 func readRuleTickets(v clusterState, put emit) {
 	counts := map[string]int{}
 	for _, t := range v.tickets {
-		if t.Health.Node == nil {
+		if t.Serving || t.Health.Node == nil {
 			continue
 		}
 		owned := taints.ReadRecord(t.Health.Node)

@@ -22,6 +22,9 @@ type jobLimit struct {
 // keptForNow is the limit while a permit keeps the jobs that a repair would evict.
 var keptForNow = jobLimit{eviction.MayBeEvicted, "kept for now, because other nodes have faults too; the repair may evict it later"}
 
+// spared is the limit of a job that the faults of its node have not broken.
+var spared = jobLimit{message: "the fault does not affect this job: waiting for it to finish"}
+
 // evictedNow is the limit once the quarantine of a broken node evicts its jobs.
 var evictedNow = jobLimit{eviction.WillBeEvicted, "the node is broken, so its quarantine evicts it"}
 
@@ -51,6 +54,8 @@ func (r Rules) Among(history []*fettlev1alpha1.Maintenance) Rules {
 func (r Rules) Beside(quarantine Quarantine) Rules {
 	if quarantine.Stop == "" && quarantine.limit.fate == eviction.WillBeEvicted {
 		r.limit = quarantine.limit
+		r.reach = quarantine.reach
+		r.sound = r.ProtectedPods
 	}
 	return r
 }
@@ -75,7 +80,8 @@ func EvictsNext(m *fettlev1alpha1.Maintenance) bool {
 // beforeEviction are the waits of a repair that no rule holds back.
 var beforeEviction = []planner.Reason{planner.MaxActive, planner.Draining}
 
-// EvictsAllJobs reports whether a Maintenance is a repair that waits for no job, unless its permit keeps them.
+// EvictsAllJobs reports whether a Maintenance is a repair that waits for no job that its faults have broken, unless its permit keeps
+// them.
 func EvictsAllJobs(m *fettlev1alpha1.Maintenance) bool {
 	return m.Spec.Repair != nil && maintenance.RankOf(m) == planner.RankNow && !eviction.OwnJobs(m.Spec.PodNonInterruptLabels).Protects()
 }

@@ -10,6 +10,7 @@ import (
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/decide/eviction"
 	"github.com/fettle-dev/fettle/internal/decide/faults"
+	"github.com/fettle-dev/fettle/internal/decide/gpupods"
 	"github.com/fettle-dev/fettle/internal/decide/maintenance"
 	"github.com/fettle-dev/fettle/internal/decide/planner"
 	"github.com/fettle-dev/fettle/internal/decide/repair"
@@ -43,7 +44,10 @@ func OfQuarantine(fleet *eviction.JobSelector, in *maintenance.Input, policy *fe
 	d.Eviction.State = maintenance.Eviction(m, in.Health, in.Now)
 	d.Eviction.DisableEviction = false
 	if end := m.Status.EndTime; end != nil {
-		d.Changes = end.Add(incidentDelay)
+		d.Changes = end.Add(repair.IncidentDelay)
+	}
+	if !d.Changes.After(in.Now) {
+		d.Changes = d.reach.Changes
 	}
 	// Work that waits for jobs must not keep them on a broken node.
 	yields := in.OtherWork && (!in.WorkAwaitsJobs || d.limit.fate != eviction.WillBeEvicted)
@@ -61,10 +65,6 @@ func OfQuarantine(fleet *eviction.JobSelector, in *maintenance.Input, policy *fe
 	return d
 }
 
-// incidentDelay is how long a quarantine leaves the jobs of a broken node alone, because nodes do not report a shared fault at the
-// same moment.
-const incidentDelay = time.Minute
-
 // quarantineRules returns which pods the drain of a quarantine waits for.
 func quarantineRules(fleet *eviction.JobSelector, in *maintenance.Input, spec *fettlev1alpha1.RepairPolicySpec) Rules {
 	m := in.Maintenance
@@ -73,10 +73,15 @@ func quarantineRules(fleet *eviction.JobSelector, in *maintenance.Input, spec *f
 		return builtin.ClassOf(c) == fettlev1alpha1.ClassBroken && slices.ContainsFunc(in.Health.Matches(m.Spec.Repair.When), func(f faults.Match) bool { return f.Trigger.Check == c.Check })
 	}
 	urgent := maintenance.RankOf(m) == planner.RankNow && slices.ContainsFunc(in.Health.Checks, isBroken)
-	evictsJobs := urgent && in.Now.Sub(m.Status.EndTime.Time) >= incidentDelay
-	rules := KeepingJobs(fleet, spec.DrainConfig, spec.PodNonInterruptLabels)
+	evictsJobs := urgent && in.Now.Sub(m.Status.EndTime.Time) >= repair.IncidentDelay
+	jobs := KeepingJobs(fleet, spec.DrainConfig, spec.PodNonInterruptLabels)
+	rules := jobs
 	if in.Permit.KeepsJobs == (planner.Wait{}) && (own.ProtectsNothing() || evictsJobs || urgent && own != nil) {
 		rules = NewRules(spec.DrainConfig, own)
+	}
+	if urgent && !own.ProtectsNothing() {
+		rules.reach = gpupods.ReachOf(m, in.Health, in.Now)
+		rules.sound = jobs.ProtectedPods
 	}
 	switch {
 	case !urgent, own.Protects():
@@ -85,7 +90,7 @@ func quarantineRules(fleet *eviction.JobSelector, in *maintenance.Input, spec *f
 	case own != nil, evictsJobs:
 		rules.limit = evictedNow
 	default:
-		rules.limit = evictedFrom(m.Status.EndTime.Add(incidentDelay))
+		rules.limit = evictedFrom(m.Status.EndTime.Add(repair.IncidentDelay))
 	}
 	return rules
 }

@@ -12,8 +12,10 @@ import (
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/decide/eviction"
 	"github.com/fettle-dev/fettle/internal/decide/faults"
+	"github.com/fettle-dev/fettle/internal/decide/gpupods"
 	"github.com/fettle-dev/fettle/internal/decide/maintenance"
 	"github.com/fettle-dev/fettle/internal/decide/planner"
+	"github.com/fettle-dev/fettle/internal/decide/repair"
 )
 
 // Rules configures a drain.
@@ -24,6 +26,10 @@ type Rules struct {
 	// Invalid is why the selector cannot be parsed, or nil.
 	Invalid error
 	limit   jobLimit
+	// reach has the pods to which limit applies.
+	reach gpupods.Reach
+	// sound protects, besides ProtectedPods, the jobs outside reach.
+	sound []labels.Selector
 }
 
 // NewRules returns the rules for a drainConfig and the selectors that apply, which add up. Each may be nil.
@@ -50,12 +56,21 @@ func (r Rules) withUnnamed(wanted bool) Rules {
 // OfMaintenance returns the rules for the drain of a Maintenance.
 func OfMaintenance(fleet *eviction.JobSelector, m *fettlev1alpha1.Maintenance, in *maintenance.Input, namespace string) Rules {
 	keepsJobs := in.Permit.KeepsJobs != planner.Wait{}
-	rules := RulesFor(fleet, m, keepsJobs)
+	rules := RulesFor(fleet, m, keepsJobs).sparing(fleet, m, repair.ReachOf(m, in.Health, in.Now))
 	if keepsJobs && EvictsAllJobs(m) {
 		rules.limit = keptForNow
 	}
 	rules.Eviction.State = maintenance.Eviction(m, in.Health, in.Now)
 	return rules.On(in.Health.Node, namespace)
+}
+
+// sparing returns rules that also protect the jobs which the faults of a repair have not broken.
+func (r Rules) sparing(fleet *eviction.JobSelector, m *fettlev1alpha1.Maintenance, reach gpupods.Reach) Rules {
+	if reach.Limited {
+		r.reach = reach
+		r.sound = RulesFor(fleet, m, true).ProtectedPods
+	}
+	return r
 }
 
 // RulesFor returns the part of OfMaintenance that does not depend on the node. keepsJobs is true if the permit demands that.
@@ -98,7 +113,7 @@ func (r Rules) On(node *corev1.Node, namespace string) Rules {
 
 // Protects reports whether any pod can be protected.
 func (r Rules) Protects() bool {
-	return len(r.ProtectedPods) > 0
+	return len(r.ProtectedPods) > 0 || r.reach.Limited
 }
 
 // Protected returns the pods that must finish before the drain.
@@ -106,13 +121,20 @@ func (r Rules) Protected(pods []corev1.Pod, budgets eviction.Budgets) []eviction
 	pods = slices.DeleteFunc(slices.Clone(pods), func(pod corev1.Pod) bool { return r.Eviction.CannotProtect(&pod) })
 	var protected []eviction.Remaining
 	for i := range pods {
-		for _, job := range eviction.Protected(pods[i:i+1], budgets, r.ProtectedPods...) {
+		selectors := r.ProtectedPods
+		isSound := !r.reach.Includes(&pods[i])
+		if isSound {
+			selectors = r.sound
+		}
+		for _, job := range eviction.Protected(pods[i:i+1], budgets, selectors...) {
 			limit := r.limit
 			switch {
 			case pods[i].DeletionTimestamp != nil:
 				limit = jobLimit{eviction.WillBeEvicted, "waiting for termination"}
 			case eviction.RunsSlurmJobs(&pods[i]): // its PodDisruptionBudget keeps it
 				limit = jobLimit{}
+			case isSound:
+				limit = spared
 			}
 			job.Fate = limit.fate
 			job.Message = cmp.Or(r.Problem(), limit.message, job.Message)

@@ -100,6 +100,11 @@ func (h Hit) hadGPUAtStart() bool {
 // Runs reports whether the pod still has the GPU, and is not about to leave.
 func (h Hit) Runs() bool { return !podstate.HasEnded(h.Pod) && h.Pod.DeletionTimestamp == nil }
 
+// RunsBroken reports whether the pod is known to keep a GPU that is broken.
+func (h Hit) RunsBroken() bool {
+	return h.Runs() && h.Fault.PodsComplete && h.Fault.Class == fettlev1alpha1.ClassBroken
+}
+
 // Crashed reports whether a container has failed on the GPU since the fault began, and the pod keeps that GPU.
 func (h Hit) Crashed() bool {
 	return h.Runs() && slices.ContainsFunc(statusesOf(h.Pod), func(s corev1.ContainerStatus) bool {

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/decide/hoststatus"
 	"github.com/fettle-dev/fettle/internal/decide/planner"
 	"github.com/fettle-dev/fettle/internal/text"
 )
@@ -19,7 +20,7 @@ func (v *view) startsRecheck() bool {
 	switch {
 	case ReleasePending(v.m):
 		return true
-	case v.Health.IsUnreachable(), v.Unreported:
+	case v.Health.IsUnreachable(), v.Unreported, v.hasFailedSpare():
 		return false
 	case v.startsAutoRelease():
 		return true
@@ -59,10 +60,22 @@ func (v *view) faultHasEnded() bool {
 // one that keeps returning needs a person.
 func (v *view) mildFaultMayEnd() bool {
 	s := &v.m.Status
-	if !FinishesJobs(v.m) || s.Reason == Relapse {
+	if !FinishesJobs(v.m) || s.Reason == Relapse || IsHandedOver(v.m) && v.partStillNeedsVisit() {
 		return false
 	}
 	return s.Trigger != nil && s.Trigger.BootID == reportedBoot(v.Health)
+}
+
+// partStillNeedsVisit reports whether a part for which the node was quarantined is still failed, although others now do its work.
+// The technician may be about to pull it.
+func (v *view) partStillNeedsVisit() bool {
+	named := triggerOf(v.m).Subjects
+	for _, c := range savedFaults(v.m) {
+		named = slices.Concat(named, c.Subjects)
+	}
+	return slices.ContainsFunc(hoststatus.OpenFaults(v.Health.Host), func(f fettlev1alpha1.HostFault) bool {
+		return f.Class == fettlev1alpha1.ClassNeedsVisit && slices.Contains(named, f.Part)
+	})
 }
 
 func (v *view) looksHealthy() bool {
@@ -71,7 +84,7 @@ func (v *view) looksHealthy() bool {
 
 // recordFaultBoot stores the boot in which the node shows a fault that lets jobs finish.
 func (v *view) recordFaultBoot() {
-	if t := v.m.Status.Trigger; t != nil && FinishesJobs(v.m) && v.ownFault() != nil {
+	if t := v.m.Status.Trigger; t != nil && FinishesJobs(v.m) && (v.ownFault() != nil || v.partStillNeedsVisit()) {
 		t.BootID = reportedBoot(v.Health)
 	}
 }

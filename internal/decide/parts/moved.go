@@ -33,8 +33,22 @@ func FailuresOf(m *fettlev1alpha1.Maintenance) (all []Failure) {
 	return all
 }
 
-// Move is a part that has failed on another node. It must only cause a warning, because one node's reports decide nothing for
-// another.
+// FailedSpares returns the earlier failures of the parts that a quarantined node has received. Virtual disks can have the same serial
+// number on every node, so disks do not count.
+func FailedSpares(changes []fettlev1alpha1.PartChange, failures []Failure) (all []Move) {
+	for _, c := range changes {
+		isSpare := func(f Failure) bool {
+			return f.Part.Kind == c.Kind && ID(f.Part) == c.New && f.Time.Before(c.Time.Time)
+		}
+		if at := slices.IndexFunc(failures, isSpare); at >= 0 && c.Kind != fettlev1alpha1.PartDisk {
+			all = append(all, Move{failures[at], c.Address})
+		}
+	}
+	return all
+}
+
+// Move is a part that has failed on another node. It takes no node out of service, because one node's reports must not decide what
+// runs on another.
 type Move struct {
 	Failure
 	// Address is where the part is now.

@@ -1,8 +1,10 @@
 package repair
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
+	"time"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	humanize "k8s.io/apimachinery/pkg/util/duration"
@@ -59,10 +61,32 @@ func (e *evaluation) isRelapse(c *candidate) bool {
 	return c.cure != nil && hasStartedStep(c.cure) && e.isWithin(probationStart(c.cure, c.node), c.probation)
 }
 
-// isExplainedByIncident reports whether the return of a fault shows nothing about the node's last cure.
-func (e *evaluation) isExplainedByIncident(c *candidate) bool {
+// workloadDelay is how long the workload of a new fault may take to appear in its Host.
+const workloadDelay = time.Minute
+
+// isExplainedByWorkload reports whether the return of a fault shows nothing about the node's last cure: it is the trail of a
+// workload that has had the GPU both times. known is false while the present workload may yet be recorded.
+func (e *evaluation) isExplainedByWorkload(c *candidate) (explained, known bool) {
 	o := e.occurrenceOf(ruleIndex(e.policy, c.rule.Name), c.node.Node.Name)
-	return o.needsReboot() && o.incident.explainsRelapse(e.Now, c.probation)
+	if c.cure == nil || c.node.Host == nil || !o.needsReboot() || !o.incident.explainsRelapse(e.Now, c.probation) {
+		return false, true
+	}
+	cured := cmp.Or(maintenance.FaultOf(c.cure), &fettlev1alpha1.Trigger{Since: c.cure.CreationTimestamp}).Since
+	var before, now []fettlev1alpha1.Workload
+	for _, w := range c.node.Host.Status.Workloads {
+		switch {
+		case w.Check != o.Check, w.Start.Before(&cured):
+		case w.Start.Time.Before(o.Since):
+			before = append(before, w.Workload)
+		default:
+			now = append(now, w.Workload)
+		}
+	}
+	if len(before) > 0 && len(now) == 0 && e.Now.Sub(o.Since).Abs() < workloadDelay {
+		e.dueAt(e.Now.Add(workloadDelay / 4))
+		return false, false
+	}
+	return slices.ContainsFunc(now, func(w fettlev1alpha1.Workload) bool { return slices.Contains(before, w) }), true
 }
 
 // continuesLast reports whether the last repair was quarantined because its drain timed out, and the node is drained now.

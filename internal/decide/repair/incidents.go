@@ -49,7 +49,7 @@ func (in *incident) keepsJobsOn(node string) bool {
 	return in.result == notCured || anotherIsTried
 }
 
-// explainsRelapse reports whether a fault that returns shows nothing about its node. A job that causes it moves on to further nodes, and
+// explainsRelapse reports whether an incident looks like the trail of a job. That moves on to further nodes, and
 // returns to the repaired ones. The time is limited, because the nodes may still be faulty.
 func (in *incident) explainsRelapse(now time.Time, probation time.Duration) bool {
 	if in == nil || now.Sub(in.Since) >= probation {

@@ -8,7 +8,9 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/decide/eviction"
 	"github.com/fettle-dev/fettle/internal/decide/faults"
+	"github.com/fettle-dev/fettle/internal/decide/gpupods"
 	"github.com/fettle-dev/fettle/internal/decide/maintenance"
 	"github.com/fettle-dev/fettle/internal/decide/planner"
 )
@@ -132,3 +134,13 @@ func (e *evaluation) isWithin(t *metav1.Time, d time.Duration) bool {
 
 // isAfterResume reports whether a time follows the last resume of the policy, if any. Earlier events no longer count.
 func (e *evaluation) isAfterResume(t time.Time) bool { return t.After(e.earlier.Resumed.Time) }
+
+// ReachOf returns the jobs that a Maintenance may evict, if it evicts any. Only a repair can spare some, unless its policy protects
+// no pod.
+func ReachOf(m *fettlev1alpha1.Maintenance, h faults.Health, now time.Time) gpupods.Reach {
+	evictsJobs := m.Spec.Repair != nil && maintenance.RankOf(m) == planner.RankNow
+	if !evictsJobs || eviction.OwnJobs(m.Spec.PodNonInterruptLabels).ProtectsNothing() {
+		return gpupods.Reach{}
+	}
+	return gpupods.ReachOf(m, h, now)
+}

@@ -11,8 +11,8 @@ import (
 	"github.com/fettle-dev/fettle/internal/decide/storms"
 )
 
-// Group names the tickets that belong in one notification: those of a Rack, of a storm, of an incident, or of the nodes that died in
-// one clock hour. Any other ticket has the name of its node.
+// Group names the tickets that belong in one notification: those of a Rack, of a storm, of an incident, of a lost feed, or of the
+// nodes that died in one clock hour. Any other ticket has the name of its node.
 func (t Ticket) Group() string {
 	at := func(name string, since time.Time) string { return name + "@" + since.UTC().Format(time.RFC3339) }
 	switch {
@@ -20,6 +20,8 @@ func (t Ticket) Group() string {
 		return at(t.Rack.Name, t.Rack.Since)
 	case t.Dead:
 		return at(ReasonDead, t.Since.Truncate(time.Hour))
+	case t.Serving && isOfPower(t.Reason) && !t.shared.IsZero():
+		return at("Power", t.shared)
 	case !t.shared.IsZero():
 		return at(t.fault.Reason, t.shared)
 	case t.InIncident():
@@ -108,5 +110,33 @@ func share(tickets []*Ticket, first time.Time) {
 	}
 	for _, t := range tickets {
 		t.shared = cmp.Or(marked, first.Truncate(time.Hour))
+	}
+}
+
+// isOfPower reports whether a lost feed can have a reason. Some BMCs report only the redundancy.
+func isOfPower(reason string) bool {
+	return reason == "PowerInputLost" || reason == "PowerRedundancyLost"
+}
+
+// joinPower gives one group to the nodes that lose power together. Two are enough, because a rack may hold no more.
+func joinPower(all []Ticket, health map[string]faults.Health) {
+	isMember := func(t Ticket) bool { return t.Serving && isOfPower(t.Reason) }
+	if !slices.ContainsFunc(all, isMember) {
+		return
+	}
+	var onsets []time.Time
+	for _, h := range health {
+		visits := NeedingVisit(h)
+		if at := slices.IndexFunc(visits, func(c fettlev1alpha1.HostCheck) bool { return isOfPower(c.Reason) }); at >= 0 {
+			onsets = append(onsets, visits[at].Since.Time)
+		}
+	}
+	for i := range all {
+		if t := &all[i]; isMember(*t) {
+			near := slices.DeleteFunc(slices.Clone(onsets), func(other time.Time) bool { return other.Sub(t.Since).Abs() > spread.SameTime })
+			if len(near) > 1 {
+				t.shared = slices.MinFunc(near, time.Time.Compare).Truncate(time.Hour)
+			}
+		}
 	}
 }

@@ -34,20 +34,24 @@ func (m member) onset() (node string, began time.Time) { return m.ticket.Node, m
 
 // joinRacks sets Rack and OnlyInRack.
 func (f Fleet) joinRacks(all []Ticket) {
-	byRack := map[string][]member{}
+	type key struct {
+		rack    string
+		serving bool
+	}
+	byRack := map[key][]member{}
 	for i := range all {
 		t := &all[i]
 		if t.Health.Node == nil {
 			continue
 		}
 		if rack, m := racks.Of(t.Health.Node), f.asMember(t); rack != "" && m.ticket != nil && spread.CanBeIncident(m.reason) {
-			byRack[rack] = append(byRack[rack], m)
+			byRack[key{rack, t.Serving}] = append(byRack[key{rack, t.Serving}], m)
 		}
 	}
-	for rack, members := range byRack {
+	for at, members := range byRack {
 		slices.SortFunc(members, func(a, b member) int { return a.began.Compare(b.began) })
 		for _, b := range spread.Bursts(members, member.onset) {
-			f.join(rack, members[b.First:b.End])
+			f.join(at.rack, members[b.First:b.End])
 		}
 	}
 }

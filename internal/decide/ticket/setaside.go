@@ -59,17 +59,18 @@ func DeadAt(h faults.Health, history []*fettlev1alpha1.Maintenance, now time.Tim
 		return time.Time{}, false
 	}
 	at = h.Unobserved.Deadline(since, After)
-	return at, !WasTakenOut(h.Node, history, at, now)
+	return at, !WasTakenOut(h.Node, history, diedAt(h), now)
 }
 
-// WasTakenOut reports whether a node gets no ticket at a time, because another controller, its provider or a quarantine has it, or
-// a person had taken it by then. A cordon or a hold that follows the ticket is the answer to it.
-func WasTakenOut(node *corev1.Node, history []*fettlev1alpha1.Maintenance, at, now time.Time) bool {
+// WasTakenOut reports whether a fault or a death gets no ticket, because another controller, the provider or a quarantine has the
+// node, or a person had taken it before that began.
+func WasTakenOut(node *corev1.Node, history []*fettlev1alpha1.Maintenance, began, now time.Time) bool {
 	if nodemeta.ForeignSign(node) != "" {
 		return true
 	}
 	tookItOut := func(m *fettlev1alpha1.Maintenance) bool {
-		return m.Quarantines() || maintenance.IsWithProvider(m) || setsAside(m, node) && !m.CreationTimestamp.After(at)
+		wasOnHold := m.Active() && maintenance.Holds(m) && m.Status.StartTime.Time.Before(began)
+		return m.Quarantines() || maintenance.IsWithProvider(m) || wasOnHold
 	}
-	return IsSetAside(node, history) && (nodemeta.HadForeignCordon(node, at, now) || slices.ContainsFunc(history, tookItOut))
+	return IsSetAside(node, history) && (nodemeta.HadForeignCordon(node, began, now) || slices.ContainsFunc(history, tookItOut))
 }

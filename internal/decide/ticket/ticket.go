@@ -13,14 +13,23 @@ import (
 	"github.com/fettle-dev/fettle/internal/decide/faults"
 	"github.com/fettle-dev/fettle/internal/decide/maintenance"
 	"github.com/fettle-dev/fettle/internal/decide/repair"
+	"github.com/fettle-dev/fettle/internal/reasons"
+	"github.com/fettle-dev/fettle/internal/reasons/builtin"
 )
 
 // ReasonDead is the reason of a node whose kubelet and agent are silent.
 const ReasonDead = "NotReady"
 
-// Ticket is a node that is quarantined, is dead, has a Lasting fault, or is LongWithProvider.
+// DeadAction is the advice for a node that is not Ready.
+const DeadAction = "check the host's power, console and network through its BMC or the cloud provider"
+
+// Ticket is a node that is quarantined, is dead, has a Lasting fault or Visits, or is LongWithProvider.
 type Ticket struct {
 	Node string
+	// ID stays the same until the fault is repaired, also if the node is then quarantined or dies. Serving tickets have their own.
+	ID string
+	// Serving is true if the node has only lost redundancy, so that it keeps running jobs.
+	Serving bool
 	// Since is when the node was quarantined or died, when its fault began, or when the provider was asked.
 	Since time.Time
 	// Reason and Parts are those of the fault that opened the ticket, whatever the node reports now. A requested quarantine
@@ -71,24 +80,64 @@ func (f Fleet) health() map[string]faults.Health {
 // List returns at most one ticket for each node name, the longest wait first.
 func List(f Fleet, now time.Time) (all []Ticket) {
 	health := f.health()
-	for node, history := range f.History {
-		if at := slices.IndexFunc(history, (*fettlev1alpha1.Maintenance).Quarantines); at >= 0 {
-			all = append(all, ofQuarantine(history[at], health[node]))
+	for node, h := range health {
+		if t, found := Of(node, h, f.History[node], now); found {
+			all = append(all, t)
 		}
 	}
-	for node, h := range health {
-		if m := LongWithProvider(f.History[node], now); m != nil {
-			all = append(all, ofMaintenance(m, maintenance.Current(m).LabelTime.Time, h))
-		} else if since := DeadSince(h, f.History[node], now); !since.IsZero() {
-			all = append(all, Ticket{Node: node, Since: since, Reason: ReasonDead, Health: h, Dead: true})
-		} else if faults := Lasting(h, f.History[node], now); len(faults) > 0 {
-			all = append(all, ofFault(faults[0], h, f.History[node]))
+	for node, history := range f.History {
+		if health[node].Node != nil {
+			continue
+		}
+		if t, found := Of(node, faults.Health{}, history, now); found {
+			all = append(all, t)
 		}
 	}
 	slices.SortFunc(all, func(a, b Ticket) int { return cmp.Or(a.Since.Compare(b.Since), cmp.Compare(a.Node, b.Node)) })
 	f.joinShared(all, health, now)
+	joinPower(all, health)
 	f.joinRacks(all)
 	return all
+}
+
+// Of returns the ticket of a node name, without its group. h is zero if the Node was deleted.
+func Of(node string, h faults.Health, history []*fettlev1alpha1.Maintenance, now time.Time) (_ Ticket, found bool) {
+	if at := slices.IndexFunc(history, (*fettlev1alpha1.Maintenance).Quarantines); at >= 0 {
+		return ofQuarantine(history[at], h), true
+	}
+	if h.Node == nil {
+		return Ticket{}, false
+	}
+	if m := LongWithProvider(history, now); m != nil {
+		return ofMaintenance(m, maintenance.Current(m).LabelTime.Time, h), true
+	}
+	if since := DeadSince(h, history, now); !since.IsZero() {
+		return Ticket{Node: node, ID: idOf(node, firstOnset(h), false), Since: since, Reason: ReasonDead, Health: h, Dead: true}, true
+	}
+	if lasting := Lasting(h, history, now); len(lasting) > 0 {
+		t := ofFault(lasting[0], h, history)
+		t.ID = idOf(node, firstOnset(h), false)
+		return t, true
+	}
+	if visits := Visits(h, history, now); len(visits) > 0 {
+		t := ofFault(visits[0], h, nil)
+		t.ID = idOf(node, t.Since, true)
+		t.Serving = true
+		return t, true
+	}
+	return Ticket{}, false
+}
+
+// Action returns what a technician does about the fault that opened the ticket.
+func (t Ticket) Action() string {
+	if t.Dead {
+		return DeadAction
+	}
+	r := builtin.Reason(t.Reason)
+	if t.Quarantine != nil { // the remedy has been tried, or cannot help
+		return reasons.Plain(cmp.Or(r.Action, r.Fix()))
+	}
+	return reasons.Plain(r.Fix())
 }
 
 func ofQuarantine(m *fettlev1alpha1.Maintenance, h faults.Health) Ticket {
@@ -98,7 +147,7 @@ func ofQuarantine(m *fettlev1alpha1.Maintenance, h faults.Health) Ticket {
 }
 
 func ofMaintenance(m *fettlev1alpha1.Maintenance, since time.Time, h faults.Health) Ticket {
-	t := Ticket{Node: m.Spec.NodeName, Since: since, Reason: m.Spec.Reason, Incident: repair.IncidentOf(m), Repair: m, Health: h}
+	t := Ticket{Node: m.Spec.NodeName, ID: idOf(m.Spec.NodeName, savedOnset(m), false), Since: since, Reason: m.Spec.Reason, Incident: repair.IncidentOf(m), Repair: m, Health: h}
 	if fault := maintenance.FaultOf(maintenance.WithoutSilenced(m, h)); fault != nil {
 		t.Reason = faults.Name(fault)
 		t.Parts = fault.Subjects

@@ -12,6 +12,7 @@ import (
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/decide/drains"
 	"github.com/fettle-dev/fettle/internal/decide/eviction"
+	"github.com/fettle-dev/fettle/internal/decide/faults"
 	"github.com/fettle-dev/fettle/internal/decide/maintenance"
 	"github.com/fettle-dev/fettle/internal/decide/nodemeta"
 	"github.com/fettle-dev/fettle/internal/decide/planner"
@@ -152,6 +153,10 @@ func (c *Cluster) orderRequests(f *planner.Fleet, state repair.Fleet, requests [
 		}
 		rules, mustEnd := c.jobsBefore(&requests[i], r)
 		jobs := jobsOf(rules)
+		if sound, waits := c.soundJobs(&requests[i], r, state.Nodes[r.Node].Health, jobsOf); waits {
+			jobs = sound
+			mustEnd = true
+		}
 		r.WhenIdle = m.Spec.WhenIdle
 		busy := c.isBusy(jobs, m.Spec.NodeName)
 		if at, passes := maintenance.PassesStuckPodsAt(m, state.Nodes[r.Node].Health, jobs.GraceEnds[m.Spec.NodeName]); passes && !c.before(at) {
@@ -173,6 +178,22 @@ func (c *Cluster) orderRequests(f *planner.Fleet, state repair.Fleet, requests [
 	if c.hasRacks() {
 		c.groupRequests(f, state, requests, minAge, jobsOf)
 	}
+}
+
+// soundJobs returns the jobs on the node of a repair that its faults have not broken. waits is false if it need not wait for any.
+func (c *Cluster) soundJobs(request *repair.Request, r *planner.Request, h faults.Health, jobsOf func(drains.Rules) Jobs) (_ Jobs, waits bool) {
+	m := request.Maintenance
+	reach := repair.ReachOf(m, h, c.Now)
+	if !reach.Limited || r.OnlyQuarantines || !maintenance.StartsWithDrain(m) {
+		return Jobs{}, false
+	}
+	c.before(reach.Changes)
+	all := jobsOf(drains.RulesFor(c.Snapshot.Protected, m, true))
+	node := m.Spec.NodeName
+	sound := slices.DeleteFunc(slices.Clone(all.ByNode[node]), func(pod string) bool { return slices.Contains(reach.Pods, pod) })
+	waits = c.isBusy(all, node) && len(sound) > 0 || all.Unknown
+	all.ByNode = map[string][]string{node: sound}
+	return all, waits
 }
 
 // hangHint returns the command that evicts the jobs which a repair keeps, as the end of a message.

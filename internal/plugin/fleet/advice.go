@@ -49,6 +49,8 @@ type Treatment struct {
 	Failed, pending []fettlev1alpha1.StepAction
 	// awaitsJobs is true if a repair starts only when the node's jobs have ended.
 	awaitsJobs bool
+	// SparesJobs is true if that repair would evict them, but its fault has not broken them.
+	SparesJobs bool
 }
 
 // TreatmentOf returns what the Maintenances of a node have tried.
@@ -63,6 +65,7 @@ func TreatmentOf(history []*fettlev1alpha1.Maintenance) (t Treatment) {
 		}
 		if m.Spec.Repair != nil && !m.Finished() && ticket.AwaitsJobs(m) {
 			t.awaitsJobs = true
+			t.SparesJobs = t.SparesJobs || ticket.AwaitsSoundJobs(m)
 		}
 	}
 	return t
@@ -97,6 +100,8 @@ func (t Treatment) Advise(reason string) (action, diagnosis string) {
 		return r.Remedy.Step != "" && (step == r.Remedy.Step || maintenance.Reboots(step))
 	}
 	switch {
+	case t.SparesJobs && r.Class != reasons.NeedsVisit:
+		action = "wait for the node's other jobs, or end them, because the repair starts after them" + text.Prefixed("; if the fault stays, ", r.Action)
 	case t.MayWaitInVain(reason):
 		action = "end the node's jobs if they hang, because the repair waits for them" + text.Prefixed("; if the fault stays, ", r.Action)
 	case slices.ContainsFunc(t.pending, isRemedy):

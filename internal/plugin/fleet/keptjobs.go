@@ -3,13 +3,14 @@ package fleet
 import (
 	"cmp"
 	"slices"
+	"strings"
 	"time"
 
-	corev1 "k8s.io/api/core/v1"
 	apimeta "k8s.io/apimachinery/pkg/api/meta"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/decide/faults"
+	"github.com/fettle-dev/fettle/internal/decide/gpupods"
 	"github.com/fettle-dev/fettle/internal/decide/maintenance"
 	"github.com/fettle-dev/fettle/internal/decide/nodemeta"
 	"github.com/fettle-dev/fettle/internal/decide/planner"
@@ -41,7 +42,7 @@ func (o *Objects) WhyJobsStay(health faults.Health, history []*fettlev1alpha1.Ma
 	open := Where(history, IsOpen)
 	for _, m := range open {
 		if m.Spec.Repair != nil && maintenance.RankOf(m) == planner.RankNow {
-			why = cmp.Or(why, o.recordedBy(m, health.Node))
+			why = cmp.Or(why, o.recordedBy(m, health))
 		}
 	}
 	if len(open) == 0 && !health.Node.Spec.Unschedulable && o.isInStorm(health) {
@@ -51,7 +52,8 @@ func (o *Objects) WhyJobsStay(health faults.Health, history []*fettlev1alpha1.Ma
 }
 
 // recordedBy returns what a repair has recorded about the pods that it leaves on its node.
-func (o *Objects) recordedBy(m *fettlev1alpha1.Maintenance, node *corev1.Node) KeptBy {
+func (o *Objects) recordedBy(m *fettlev1alpha1.Maintenance, health faults.Health) KeptBy {
+	node := health.Node
 	policy := m.Spec.Repair.Policy
 	wait := cmp.Or(m.Status.WaitingFor, &fettlev1alpha1.WaitingFor{})
 	recorded := KeptBy{planner.Reason(wait.Reason), policy, reasons.WithoutCommands(wait.Message)}
@@ -60,10 +62,16 @@ func (o *Objects) recordedBy(m *fettlev1alpha1.Maintenance, node *corev1.Node) K
 		return recorded
 	}
 	drains := m.Quarantines() && repair.QuarantineOf(Find(o.RepairPolicies, policy), node).Drain
-	if drains && hasPodsLeft(m) && o.Now.Sub(TimeOf(m.Status.EndTime)) >= quarantineDrainTime {
+	if drains && hasBrokenPodsLeft(m, repair.ReachOf(m, health, o.Now)) && o.Now.Sub(TimeOf(m.Status.EndTime)) >= quarantineDrainTime {
 		return KeptBy{maintenance.PodsRemain, policy, maintenance.SwitchOffCause(safetyOf(m).Message)}
 	}
 	return KeptBy{}
+}
+
+// hasBrokenPodsLeft reports whether a quarantine names pods that it should have evicted.
+func hasBrokenPodsLeft(m *fettlev1alpha1.Maintenance, reach gpupods.Reach) bool {
+	isNamed := func(pod string) bool { return strings.Contains(safetyOf(m).Message, pod) }
+	return hasPodsLeft(m) && (!reach.Limited || slices.ContainsFunc(reach.Pods, isNamed))
 }
 
 func hasPodsLeft(m *fettlev1alpha1.Maintenance) bool {

@@ -29,7 +29,8 @@ The evidence is saved in the Maintenance before the first step, so the node can 
 evidence, the ticket has the agent's last report. For the ticket of an earlier fault, name its Maintenance.
 
 Without an argument, it lists the quarantined nodes, those that have been dead for 30 minutes, and those with a fault
-that has lasted 30 minutes, unless its repair runs or waits only for a slot or for jobs. The longest wait comes first.
+that has lasted 30 minutes, unless its repair runs or waits only for a slot or for jobs. That includes lost
+redundancy, with which a node keeps working. The longest wait comes first.
 -o json then has all their tickets. -l narrows the list. Several names, a range or a pattern narrow it too, and also
 print each ticket.
 

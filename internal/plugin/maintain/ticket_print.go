@@ -120,9 +120,7 @@ func (p ticketPrinter) printTasks() {
 			fmt.Fprintln(p.s.Out)
 		}
 	}
-	if p.Open && len(p.Tasks) > 0 {
-		p.field("Open", "yes; the node still takes new jobs")
-	}
+	p.field("Open", p.DescribeOpen())
 	p.field("Safe to switch off", p.SafeToSwitchOff.Word())
 	p.field("  Detail", maintenance.SwitchOffCause(p.SafeToSwitchOff.Message))
 	for _, warning := range p.Warnings {

@@ -78,8 +78,9 @@ type effects struct {
 	// otherParts have the reason, and are not silenced.
 	otherParts []string
 	// staying are the nodes with a silenced fault that do not return.
-	staying        []string
-	endsRemembered bool
+	staying []string
+	// remembering are the nodes with a silenced fault that counts again afterwards.
+	remembering []string
 }
 
 // add adds a host with its new silences, which have one reason.
@@ -91,7 +92,9 @@ func (e *effects) add(o *fleet.Objects, host *fettlev1alpha1.Host, added []fettl
 		hidden, left := f.Split(func(one fettlev1alpha1.HostFault) bool { return silences.Covers(added, one) })
 		if hidden != nil {
 			matches = true
-			e.endsRemembered = e.endsRemembered || f.Remembered
+		}
+		if hidden != nil && f.Remembered {
+			e.remembering = append(e.remembering, host.Name)
 		}
 		if left == nil {
 			continue
@@ -136,8 +139,8 @@ func review(o *fleet.Objects, wanted []fettlev1alpha1.Silence, hints fleet.Hints
 	if e.matches == 0 && len(e.otherParts) > 0 {
 		warnings = append(warnings, "the silence matches no open fault; these still count: "+session.Some(distinct(e.otherParts), maxNamed))
 	}
-	if e.endsRemembered {
-		warnings = append(warnings, "this ends a remembered fault for good; only a new occurrence after the silence reopens it")
+	if nodes := distinct(e.remembering); len(nodes) > 0 {
+		warnings = append(warnings, "the fault is remembered, and counts again when the silence ends; if it is false, end it for good with: "+hints.ReleaseFaults(nodes...))
 	}
 	if len(e.staying) > 0 {
 		warnings = append(warnings, fmt.Sprintf("another fault or a quarantine remains on %s; see: %s", session.Some(e.staying, maxNamed), hints.Plugin("why", e.staying[0])))

@@ -184,7 +184,21 @@ func addNodes(o *fleet.Objects, s *Status, nodes []fleet.Node, hints fleet.Hints
 	maintenances := fleet.Index(o.Maintenances)
 	var starting []string
 	safety := map[string]fleet.Safety{}
-	open := tickets.ListTickets(o)
+	var open []ticket.Ticket
+	var serving []string
+	for _, t := range tickets.ListTickets(o) {
+		if t.Serving {
+			serving = append(serving, t.Node)
+		} else {
+			open = append(open, t)
+		}
+	}
+	if len(serving) > 0 {
+		p := aboutNodes(serving, "RedundancyLost", hints)
+		p.Message = "jobs keep running until a technician's visit"
+		p.Command = tickets.Command(serving, hints)
+		s.Warnings = append(s.Warnings, p)
+	}
 	hasTicket := map[string]bool{}
 	for _, t := range open {
 		hasTicket[t.Node] = true

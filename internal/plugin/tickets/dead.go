@@ -4,18 +4,15 @@ import (
 	"slices"
 	"time"
 
+	"github.com/fettle-dev/fettle/internal/decide/ticket"
 	"github.com/fettle-dev/fettle/internal/plugin/fleet"
 )
-
-// downNodeFix is the advice for a node that is not Ready.
-const downNodeFix = "check the host's power, console and network through its BMC or the cloud provider"
 
 // addDeath makes the silence of a node one of its open faults.
 func (t *Ticket) addDeath(since time.Time) {
 	t.DeadSince = since
-	t.WaitsFor = awaitsTechnician
 	t.Faults = slices.DeleteFunc(t.Faults, func(in Incident) bool { return in.Reason == string(fleet.NotReady) })
-	t.Faults = append(t.Faults, Incident{Reason: string(fleet.NotReady), Since: since, Fix: downNodeFix})
+	t.Faults = append(t.Faults, Incident{Reason: string(fleet.NotReady), Since: since, Fix: ticket.DeadAction})
 	for i := range t.Faults {
 		t.OpenFaults = append(t.OpenFaults, t.Faults[i].byCheck()...)
 	}

@@ -1,10 +1,14 @@
 package tickets
 
 import (
+	"cmp"
 	"fmt"
+	"maps"
+	"path"
 	"slices"
 	"time"
 
+	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/fettle-dev/fettle/internal/decide/racks"
@@ -88,4 +92,15 @@ func rackTicket(o *fleet.Objects, rack *ticket.Rack, hints fleet.Hints) *RackTic
 	}
 	slices.Sort(r.OtherNodes)
 	return r
+}
+
+// rackName returns the rack that the controller has recorded, or else the value of a label such as example.com/rack.
+func rackName(node *corev1.Node) string {
+	name := racks.Of(node)
+	for _, key := range slices.Sorted(maps.Keys(node.Labels)) {
+		if path.Base(key) == "rack" {
+			name = cmp.Or(name, node.Labels[key])
+		}
+	}
+	return name
 }

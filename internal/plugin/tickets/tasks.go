@@ -7,6 +7,7 @@ import (
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/decide/faults"
 	"github.com/fettle-dev/fettle/internal/decide/maintenance"
+	"github.com/fettle-dev/fettle/internal/decide/ticket"
 	"github.com/fettle-dev/fettle/internal/plugin/fleet"
 	"github.com/fettle-dev/fettle/internal/plugin/roles"
 	"github.com/fettle-dev/fettle/internal/reasons"
@@ -40,7 +41,7 @@ func (t *Ticket) addTasks(history, subjects []*fettlev1alpha1.Maintenance) {
 			task.Action = t.providerAdvice()
 		case task.Action != "":
 		case t.Current != nil && !t.Current.Ready:
-			task.Action = downNodeFix
+			task.Action = ticket.DeadAction
 		default:
 			task.Action = "find and fix the cause of: " + f.Reason
 		}

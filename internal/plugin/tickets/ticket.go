@@ -35,7 +35,13 @@ const (
 
 // Ticket is what a technician or a cloud provider needs to repair a node.
 type Ticket struct {
+	// ID is set for a listed node. It lasts until the fault is repaired.
+	ID   string `json:"id,omitempty"`
 	Node string `json:"node"`
+	// RackName is where the node is, if its labels show that.
+	RackName string `json:"rackName,omitempty"`
+	// Serving is true if the node has only lost redundancy.
+	Serving bool `json:"serving,omitempty"`
 	// Rack makes this the ticket of a rack. All other fields still describe only Node, which is one of its nodes.
 	Rack *RackTicket `json:"rack,omitempty"`
 	// Time is when the cluster was read.
@@ -87,7 +93,7 @@ type Ticket struct {
 	// AutoRelease is true if replacing the faulty parts starts the verification without ReturnCommand.
 	AutoRelease bool `json:"autoRelease,omitempty"`
 
-	hasSilenced bool
+	hasSilenced, hasVisits bool
 }
 
 // WaitsSince returns when the node was quarantined, died, became faulty or went to its provider, or zero if it is not listed.
@@ -218,7 +224,9 @@ func Of(o *fleet.Objects, node, only string, hints fleet.Hints) Ticket {
 	for _, m := range slices.Backward(subjects) {
 		t.identify(m.Status.Evidence)
 	}
+	listed := listedTicket(o, node, health, history)
 	if quarantines := fleet.Where(history, (*fettlev1alpha1.Maintenance).Quarantines); len(quarantines) > 0 && (health.Node != nil || only == "") {
+		t.ID = listed.ID
 		t.QuarantinedSince = fleet.TimeOf(quarantines[0].Status.EndTime)
 		t.WaitsFor = awaitedBy(quarantines)
 		t.OpenFaults = openFaults(o, health, quarantines)
@@ -229,12 +237,9 @@ func Of(o *fleet.Objects, node, only string, hints fleet.Hints) Ticket {
 	}
 	if health.Node != nil {
 		addCurrent(o, &t, health, history)
-		if m := ticket.LongWithProvider(history, o.Now); m != nil && only == "" {
-			t.addProviderWait(m, incidentOf(o, m, health))
-		} else if since := o.DeadSince(health, history); !since.IsZero() && only == "" {
-			t.addDeath(since)
-		} else if faults := lastingFaults(o, health, history); len(faults) > 0 && only == "" {
-			t.addLasting(faults, health, history)
+		if only == "" {
+			t.addListed(o, listed, health, history)
+			t.addVisits(health)
 		}
 		addHandover(o, &t, health.Node, history, hints.ForTechnician())
 		t.addFaultCommands(health, history, hints.ForTechnician())
@@ -337,6 +342,7 @@ func addCurrent(o *fleet.Objects, t *Ticket, health faults.Health, history []*fe
 	summary := o.SummarizeWithWork(health.Node, health.Host, nil, history)
 	t.State = summary.Verdict
 	t.Open = summary.TakesPods
+	t.RackName = rackName(health.Node)
 	live := maintenance.Collect(health, nil, o.Now)
 	t.identify(live)
 	t.Location = cmp.Or(live.Location, t.Location)
@@ -354,6 +360,12 @@ func addCurrent(o *fleet.Objects, t *Ticket, health faults.Health, history []*fe
 	})
 	for _, move := range o.MovedParts(t.Node) {
 		t.Warnings = append(t.Warnings, move.String())
+		isSpare := func(m *fettlev1alpha1.Maintenance) bool {
+			return m.Quarantines() && len(parts.FailedSpares(m.Status.ChangedParts, []parts.Failure{move.Failure})) > 0
+		}
+		if slices.ContainsFunc(history, isSpare) {
+			t.OpenFaults = append(t.OpenFaults, OpenFault{move.Reason, parts.Named(health.Hardware(), []string{move.Address}), []string{move.Address}})
+		}
 	}
 }
 
@@ -391,7 +403,7 @@ func addHandover(o *fleet.Objects, t *Ticket, node *corev1.Node, history []*fett
 	if len(active) > 0 || len(t.Faults) == 0 {
 		return
 	}
-	if len(hoststatus.Faults(o.HealthOf(node.Name).Host, func(f fettlev1alpha1.HostFault) bool { return f.Remembered })) > 0 {
+	if len(hoststatus.Faults(o.HealthOf(node.Name).Host, func(f fettlev1alpha1.HostFault) bool { return f.Remembered && !f.Silenced })) > 0 {
 		t.ReturnCommand = cmp.Or(t.ReturnCommand, hints.ReleaseFaults(node.Name, "--wait"))
 	}
 	reason := "--reason=" + t.Faults[0].Reason

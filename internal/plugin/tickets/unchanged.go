@@ -33,7 +33,7 @@ func UnchangedParts(o *fleet.Objects, node string) (all []string) {
 		all = append(all, fmt.Sprintf("%s %s has not changed since %s: it has the same %s, %s",
 			parts.Noun(faulty.Kind), installed[at].Address, reason, identity, parts.ID(faulty)))
 	}
-	for _, f := range hoststatus.Faults(health.Host, func(f fettlev1alpha1.HostFault) bool { return f.Remembered }) {
+	for _, f := range hoststatus.Faults(health.Host, func(f fettlev1alpha1.HostFault) bool { return f.Remembered && !f.Silenced }) {
 		for _, p := range parts.Named(health.Hardware(), []string{f.Part}) {
 			if f.Serial == "" || f.Serial == p.Serial { // the agent ends a remembered fault when its part changes
 				add(p, f.Reason)

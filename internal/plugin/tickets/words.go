@@ -11,6 +11,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/decide/parts"
 	"github.com/fettle-dev/fettle/internal/plugin/fleet"
 	"github.com/fettle-dev/fettle/internal/reasons"
+	"github.com/fettle-dev/fettle/internal/reasons/builtin"
 	"github.com/fettle-dev/fettle/internal/text"
 )
 
@@ -80,10 +81,29 @@ func (t *Ticket) NoTask() string {
 	return "none; no fault keeps pods off this node"
 }
 
+// keepsWorking reports whether the node takes jobs, and has no fault besides lost redundancy.
+func (t *Ticket) keepsWorking() bool {
+	isWorse := func(task Task) bool { return builtin.Reason(task.Reason).Class != reasons.NeedsVisit }
+	return t.Open && t.hasVisits && !slices.ContainsFunc(t.Tasks, isWorse)
+}
+
+// DescribeOpen states that a node with a task still takes jobs, or returns "".
+func (t *Ticket) DescribeOpen() string {
+	switch {
+	case t.keepsWorking():
+		return "yes; jobs keep running, and the node takes new ones"
+	case t.Open && len(t.Tasks) > 0:
+		return "yes; the node still takes new jobs"
+	}
+	return ""
+}
+
 // HostFacts returns what is known of the host's identity.
 func (t *Ticket) HostFacts() []fleet.Fact {
 	at := t.Location
 	return slices.DeleteFunc([]fleet.Fact{
+		{Label: "Ticket ID", Text: t.ID},
+		{Label: "Rack", Text: t.RackName},
 		{Label: "Provider ID", Text: t.ProviderID},
 		{Label: "System", Text: strings.TrimSpace(t.System.Vendor + " " + t.System.Model)},
 		{Label: "System serial", Text: cmp.Or(t.System.Serial, "unknown")},
@@ -162,9 +182,13 @@ func (all *nextSteps) offer(purpose string, commands ...string) {
 // NextSteps returns how the node is handed over, and how the ticket ends.
 func (t *Ticket) NextSteps() []NextStep {
 	var all nextSteps
-	all.offer("If the node's jobs hang, evict them, so that the repair starts:", t.EvictCommand)
+	all.offer("To start the repair sooner, or if the node's jobs hang, evict them:", t.EvictCommand)
 	all.offer("The nodes return when the common fault ends. To try a reboot of this one, run:", t.RebootCommand)
-	all.offer("To drain the node for a technician, run:", t.DrainCommand)
+	drain := "To drain the node for a technician, run:"
+	if t.keepsWorking() {
+		drain = "A hot swap needs no command. For a cold swap, the person on call drains the node with:"
+	}
+	all.offer(drain, t.DrainCommand)
 	for _, a := range t.AgentCommands {
 		all.offer(a.Purpose+":", a.Command)
 	}
@@ -180,7 +204,10 @@ func (t *Ticket) NextSteps() []NextStep {
 	if !t.WithProviderSince.IsZero() {
 		all = append(all, NextStep{Purpose: "Fettle keeps waiting. The ticket ends when the node is back from the provider."})
 	}
-	if !t.FaultySince.IsZero() {
+	switch {
+	case t.Serving:
+		all = append(all, NextStep{Purpose: "The ticket ends by itself when the part works."})
+	case !t.FaultySince.IsZero():
 		all = append(all, NextStep{Purpose: "The ticket ends when the fault does, or when a repair starts."})
 	}
 	return all

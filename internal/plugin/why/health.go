@@ -160,7 +160,7 @@ func describeWeight(c fettlev1alpha1.HostCheck) string {
 
 // offerFaultRelease offers the commands that end the faults which the agent remembers. A quarantine offers its own release.
 func (e *nodeExplainer) offerFaultRelease() {
-	remembered := hoststatus.Faults(e.host, func(f fettlev1alpha1.HostFault) bool { return f.Remembered })
+	remembered := hoststatus.Faults(e.host, func(f fettlev1alpha1.HostFault) bool { return f.Remembered && !f.Silenced })
 	if len(remembered) == 0 || len(fleet.QuarantinesOf(e.node, e.history)) > 0 {
 		return
 	}

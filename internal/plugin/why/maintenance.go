@@ -9,8 +9,11 @@ import (
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/decide/capacity"
 	"github.com/fettle-dev/fettle/internal/decide/drains"
+	"github.com/fettle-dev/fettle/internal/decide/faults"
 	"github.com/fettle-dev/fettle/internal/decide/maintenance"
 	"github.com/fettle-dev/fettle/internal/decide/planner"
+	"github.com/fettle-dev/fettle/internal/decide/repair"
+	"github.com/fettle-dev/fettle/internal/decide/ticket"
 	"github.com/fettle-dev/fettle/internal/plugin/fleet"
 	"github.com/fettle-dev/fettle/internal/plugin/tickets"
 	"github.com/fettle-dev/fettle/internal/reasons"
@@ -63,7 +66,7 @@ func (e *nodeExplainer) actPassJobs(m *fettlev1alpha1.Maintenance) {
 		return
 	}
 	isUrgentQuarantine := func(other *fettlev1alpha1.Maintenance) bool {
-		return other != m && other.Quarantines() && drains.EvictsAllJobs(other)
+		return other != m && other.Quarantines() && drains.EvictsAllJobs(other) && !repair.ReachOf(other, faults.Of(e.node, e.host), e.Now).Limited
 	}
 	if drains.NextEviction(e.history) != nil || slices.ContainsFunc(e.history, isUrgentQuarantine) {
 		return
@@ -78,6 +81,9 @@ func (e *nodeExplainer) actPassJobs(m *fettlev1alpha1.Maintenance) {
 		if m.Spec.PodNonInterruptLabels == nil && e.JobSelector() == nil {
 			e.act("It waits for all pods but those of Deployments and DaemonSets. To select the jobs, set podNonInterruptLabels", e.jobsCommand(m))
 		}
+	}
+	if ticket.AwaitsSoundJobs(m) {
+		e.offer(rankFallback, "To start the repair sooner, evict the node's jobs", e.hints.Drain(m.Spec.NodeName))
 	}
 	if m.Spec.Repair != nil { // its settings belong to the RepairPolicy
 		return

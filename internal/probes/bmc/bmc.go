@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/health"
 	"github.com/fettle-dev/fettle/internal/host/ipmi"
 	"github.com/fettle-dev/fettle/internal/probes"
@@ -28,15 +29,15 @@ const (
 	Unreadable          = "BMCUnreadable"
 )
 
-// table is part of the public API. The check reports the first reason that applies.
+// table is part of the public API. The check reports the first reason that applies, and any information last.
 var table = reasons.Table{
-	{Name: FanFailed, Severity: reasons.Degraded, Class: reasons.NeedsService, Description: "a fan has failed or is critically slow", Diagnosis: "read the fan's sensor with ipmitool sdr elist", Action: "replace the fan"},
-	{Name: SupplyFailed, Severity: reasons.Degraded, Class: reasons.NeedsService, Description: "a power supply has failed", Diagnosis: "check the supply's cable", Action: "replace the power supply"},
-	{Name: InputLost, Severity: reasons.Degraded, Class: reasons.ForInformation, Description: "the input of a power supply is lost or out of range", Action: "check the supply's cable and the rack's power feed"},
+	{Name: FanFailed, Severity: reasons.Degraded, Class: reasons.NeedsService, Description: "a fan has failed or is critically slow, and there is no reserve", Diagnosis: "read the fan's sensor with ipmitool sdr elist", Action: "replace the fan"},
+	{Name: SupplyFailed, Severity: reasons.Degraded, Class: reasons.NeedsService, Description: "a power supply has failed, and there is no reserve", Diagnosis: "check the supply's cable", Action: "replace the power supply"},
+	{Name: InputLost, Severity: reasons.Degraded, Class: reasons.NeedsVisit, Description: "the input of a power supply is lost or out of range", Action: "check the supply's cable and the rack's power feed"},
 	{Name: PartRemoved, Severity: reasons.Degraded, Class: reasons.ForInformation, Description: "a fan or power supply that was present in this boot is gone", Action: "install or reseat the part; after a reboot, its slot counts as empty"},
-	{Name: FailurePredicted, Severity: reasons.Degraded, Class: reasons.ForInformation, Description: "a power supply predicts its failure", Action: "plan to replace the power supply"},
-	{Name: FanRedundancyLost, Severity: reasons.Degraded, Class: reasons.ForInformation, Description: "the fans are not fully redundant", Diagnosis: "find the fan with ipmitool sdr elist", Action: "replace the missing or failed fan"},
-	{Name: PowerRedundancyLost, Severity: reasons.Degraded, Class: reasons.ForInformation, Description: "the power supplies are not fully redundant", Diagnosis: "read the sensors with ipmitool sdr elist", Action: "check the power supplies and their feeds"},
+	{Name: FanRedundancyLost, Severity: reasons.Degraded, Class: reasons.NeedsVisit, Description: "one fan has failed, or the fans are not fully redundant", Diagnosis: "read the fans' sensors with ipmitool sdr elist", Action: "replace the fan"},
+	{Name: PowerRedundancyLost, Severity: reasons.Degraded, Class: reasons.NeedsVisit, Description: "one power supply has failed, or the supplies are not fully redundant", Diagnosis: "check the supply's cable, and read the sensors with ipmitool sdr elist", Action: "replace the power supply"},
+	{Name: FailurePredicted, Severity: reasons.Degraded, Class: reasons.NeedsVisit, Description: "a power supply predicts its failure", Action: "replace the power supply"},
 	// A degraded verdict would fail the health gate of a host whose BMC is slow after a reboot.
 	{Name: Unreadable, Severity: reasons.Info, Description: "the BMC does not respond, cannot be opened or has no readings, and no fault is known; the verdict is ok", Action: "see the message; reset a BMC that stays silent"},
 }
@@ -94,8 +95,11 @@ func (p *probe) Run(ctx context.Context) health.Result {
 		*p.history = p.history.update(sensors, time.Now())
 	}
 	// A release waits for the scan, or a slow BMC would hide a part that still fails.
-	if !errors.Is(err, ipmi.ErrPending) && slices.Contains(p.env.Replacements.Take(checkName), probes.Released) {
+	if !errors.Is(err, ipmi.ErrPending) && slices.Contains(p.env.Replacements.Take(checkName), probes.Released(checkName)) {
 		*p.history = p.history.release(sensors, time.Now())
+	}
+	if err == nil {
+		p.history.grade(sensors, p.Ignore, time.Now())
 	}
 	if !errors.Is(err, ipmi.ErrPending) || errors.Is(p.failure, ipmi.ErrNoBMC) {
 		p.failure = err
@@ -152,7 +156,7 @@ func (p *probe) result() health.Result {
 	nothingToRead := errors.Is(p.failure, ipmi.ErrNoBMC) || errors.Is(p.failure, errNoSensors)
 	fault, found := p.describeFaults()
 	switch {
-	case nothingToRead && !p.history.Scanned && !needsService(fault.Reason):
+	case nothingToRead && !p.history.Scanned && !p.history.hasFailedPart():
 		return probes.NotApplicable("%v", p.failure)
 	case found && p.failure != nil:
 		fault.Message += "; this is the last known state, because the BMC has no current readings"
@@ -174,20 +178,50 @@ func (p *probe) result() health.Result {
 
 // describeFaults lists all faults in the message. The subjects are the sensors of the reported reason.
 func (p *probe) describeFaults() (r health.Result, found bool) {
-	var clauses []string
+	var urgent, information []health.Result
 	for _, reason := range table {
-		names := slices.DeleteFunc(p.history.sensorsWith(reason.Name), func(name string) bool { return slices.Contains(p.Ignore, name) })
-		if len(names) == 0 {
-			continue
+		for _, forInformation := range []bool{false, true} {
+			switch names := p.sensorsWith(reason.Name, forInformation); {
+			case len(names) == 0:
+			case forInformation:
+				information = append(information, p.describeFault(reason, names, true))
+			default:
+				urgent = append(urgent, p.describeFault(reason, names, false))
+			}
 		}
-		var described []string
-		for _, name := range names {
-			described = append(described, p.last.describe(name))
-		}
-		clause := reason.Description + ": " + strings.Join(described, ", ")
-		clauses = append(clauses, clause)
-		r = health.First(r, probes.ResultFor(table, reason.Name, "%s", clause).About(names...))
 	}
+	all := append(urgent, information...)
+	var clauses []string
+	for _, one := range all {
+		clauses = append(clauses, one.Message)
+	}
+	r = health.First(all...)
 	r.Message = strings.Join(clauses, "; ")
 	return r, len(clauses) > 0
+}
+
+// sensorsWith returns the sorted names of the sensors that are reported with a reason.
+func (p *probe) sensorsWith(reason string, forInformation bool) (names []string) {
+	for name, sensor := range p.history.Parts {
+		if sensor.reason() == reason && sensor.isInformation() == forInformation && !slices.Contains(p.Ignore, name) {
+			names = append(names, name)
+		}
+	}
+	slices.Sort(names)
+	return names
+}
+
+func (p *probe) describeFault(reason reasons.Reason, names []string, forInformation bool) health.Result {
+	var described []string
+	codes := map[string]fettlev1alpha1.FaultCodes{}
+	for _, name := range names {
+		described = append(described, p.last.describe(name))
+		if isLostRedundancy(p.history.Parts[name].Fault) {
+			codes[name] = fettlev1alpha1.FaultCodes{fettlev1alpha1.CodeNotRedundant}
+		}
+	}
+	r := probes.ResultFor(table, reason.Name, "%s: %s", reason.Description, strings.Join(described, ", ")).About(names...)
+	r.Codes = health.NewCodes(codes)
+	r.NoVisit = forInformation
+	return r
 }

@@ -92,7 +92,7 @@ func TestOneScan(t *testing.T) {
 		"the fan of an empty supply slot":           {scan{supply("S", 0), fan("PSU2 Fan", 0x07)}, ok},
 		"the fan of a supply of unknown state":      {scan{fan("PSU2 Fan", 0x07)}, ok},
 		"the fan of a failed supply":                {scan{supply("S", 0x03), fan("PSU2 Fan", 0x07)}, SupplyFailed},
-		"the fan of a powered supply":               {scan{fan("PSU2 Fan", 0x07), supply("S", 0x01)}, FanFailed},
+		"the fan of a powered supply":               {scan{fan("PSU2 Fan", 0x07), supply("PSU2", 0x01)}, FanFailed},
 		"a chassis fan while a feed is lost":        {scan{fan("Chipset Fan", 0x07), supply("S", 0x09)}, FanFailed},
 		"lost redundancy":                           {scan{redundancy(0x02)}, PowerRedundancyLost},
 		"a host that was built without redundancy":  {scan{redundancy(0x08)}, ok},
@@ -144,14 +144,14 @@ func TestScansOverTime(t *testing.T) {
 	absent := supply("S", 0)
 	silent := unavailable(good)
 	for name, steps := range map[string][]step{
-		"a failure is confirmed and repaired": {{good, ok}, {failed, ok}, {failed, SupplyFailed}, {good, ok}},
+		"a failure is confirmed and repaired": {{good, ok}, {failed, ok}, {failed, PowerRedundancyLost}, {good, ok}},
 		"a feed fails and returns":            {{good, ok}, {failed, ok}, {supply("S", 0x0b), InputLost}, {failed, InputLost}, {good, ok}},
 		"a supply is pulled":                  {{good, ok}, {absent, ok}, {absent, ok}, {absent, PartRemoved}, {good, ok}},
 		"a pulled supply has no reading":      {{good, ok}, {silent, ok}, {silent, ok}, {silent, PartRemoved}},
 		"a supply is swapped":                 {{good, ok}, {absent, ok}, {absent, ok}, {good, ok}, {absent, ok}},
 		"a slot stays empty":                  {{silent, ok}, {absent, ok}, {absent, ok}, {absent, ok}},
-		"a failed supply is pulled":           {{failed, SupplyFailed}, {silent, SupplyFailed}, {absent, SupplyFailed}, {absent, SupplyFailed}, {absent, SupplyFailed}, {good, ok}},
-		"a failed supply is unplugged":        {{failed, SupplyFailed}, {supply("S", 0x0b), SupplyFailed}, {good, ok}},
+		"a failed supply is pulled":           {{failed, PowerRedundancyLost}, {silent, PowerRedundancyLost}, {absent, PowerRedundancyLost}, {absent, PowerRedundancyLost}, {absent, PowerRedundancyLost}, {good, ok}},
+		"a failed supply is unplugged":        {{failed, PowerRedundancyLost}, {supply("S", 0x0b), PowerRedundancyLost}, {good, ok}},
 		"no fan has a reading":                {{fan("F", 0), ok}, {unavailable(fan("F", 0)), ok}, {unavailable(fan("F", 0)), ok}, {unavailable(fan("F", 0)), ok}},
 		"redundancy is reduced":               {{redundancy(0x01), ok}, {redundancy(0x08), PowerRedundancyLost}},
 	} {

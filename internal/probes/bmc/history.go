@@ -29,8 +29,11 @@ type history struct {
 type part struct {
 	// Seen is true once an observation was present.
 	Seen bool `json:"seen,omitempty"`
-	// Fault is the reported reason, or empty.
+	// Worked is true once the part has worked with power, or the group was fully redundant, in any boot.
+	Worked bool `json:"worked,omitempty"`
+	// Fault is the reason for the sensor on its own, or empty. Visit is the result of grade.
 	Fault string `json:"fault,omitempty"`
+	Visit bool   `json:"visit,omitempty"`
 	// Suspect is a reason that has applied from the time Since, but not yet for long enough.
 	Suspect string    `json:"suspect,omitempty"`
 	Since   time.Time `json:"since,omitzero"`
@@ -41,8 +44,12 @@ type part struct {
 func (h history) update(all scan, now time.Time) history {
 	next := history{Scanned: true, Parts: make(map[string]part, len(all))}
 	for name, p := range h.Parts {
-		if needsService(p.Fault) {
-			next.Parts[name] = part{Fault: p.Fault}
+		_, isListed := all.find(name)
+		switch {
+		case needsService(p.Fault), p.Visit && isListed:
+			next.Parts[name] = part{Fault: p.Fault, Visit: p.Visit, Worked: p.Worked}
+		case isListed:
+			next.Parts[name] = part{Worked: p.Worked}
 		}
 	}
 	for _, s := range all {
@@ -55,24 +62,29 @@ func (h history) update(all scan, now time.Time) history {
 	return next
 }
 
-// release returns the history without the faults that a scan, which may be empty, does not show by itself.
+// release returns the history without the faults and the parts that a scan, which may be empty, does not show by itself.
 func (h history) release(all scan, now time.Time) history {
 	h.Parts = maps.Clone(h.Parts)
 	maps.DeleteFunc(h.Parts, func(_ string, p part) bool { return p.Fault != "" })
 	for _, s := range all {
-		if _, isKept := h.Parts[s.Name]; !isKept {
+		if _, isKept := h.Parts[s.Name]; !isKept || all.isGone(s) {
 			h.Parts[s.Name] = part{}.update(all, s, now).confirmed()
 		}
 	}
 	return h
 }
 
-func (p part) confirmed() part { return part{Seen: p.Seen, Fault: cmp.Or(p.Suspect, p.Fault)} }
+func (p part) confirmed() part { return p.with(cmp.Or(p.Suspect, p.Fault)) }
+
+// with returns the part with a confirmed fault, which may be empty.
+func (p part) with(fault string) part {
+	return part{Seen: p.Seen, Worked: p.Worked, Fault: fault, Visit: p.Visit && fault == p.Fault}
+}
 
 func (p part) update(all scan, s ipmi.Sensor, now time.Time) part {
 	o := observation{fault: p.Fault} // a missing reading clears nothing
 	if isReadable(s) {
-		o = all.observe(s, p.Seen)
+		o = all.observe(s, p.Seen || p.Worked && s.ReadingType == readsRedundancy)
 	}
 	if needsService(p.Fault) && !o.works { // unplugging or pulling a failed part does not repair the host
 		o.fault = p.Fault
@@ -81,12 +93,13 @@ func (p part) update(all scan, s ipmi.Sensor, now time.Time) part {
 		o.fault = PartRemoved
 	}
 	p.Seen = p.Seen || o.present
+	p.Worked = p.Worked || o.works && (o.present || isSupplyStatus(s))
 	if o.fault != p.Suspect || now.Before(p.Since) {
 		p.Suspect = o.fault
 		p.Since = now
 	}
 	if o.fault == p.Fault || now.Sub(p.Since) >= delayOf(o.fault) {
-		return part{Seen: p.Seen, Fault: o.fault}
+		return p.with(o.fault)
 	}
 	return p
 }
@@ -105,13 +118,6 @@ func delayOf(reason string) time.Duration {
 	return 0
 }
 
-// sensorsWith returns the sorted names of the sensors that have a fault.
-func (h history) sensorsWith(reason string) (names []string) {
-	for name, p := range h.Parts {
-		if p.Fault == reason {
-			names = append(names, name)
-		}
-	}
-	slices.Sort(names)
-	return names
+func (h history) hasFailedPart() bool {
+	return slices.ContainsFunc(slices.Collect(maps.Values(h.Parts)), func(p part) bool { return needsService(p.Fault) })
 }

@@ -39,16 +39,16 @@ func TestFailureOutlastsPowerCycles(t *testing.T) {
 		failed, after, repaired ipmi.Sensor
 		want                    string
 	}{
-		"a fan has no reading":    {fan("F", 0x07), unavailable(fan("F", 0)), fan("F", 0), FanFailed},
-		"a fan is not listed":     {fan("F", 0x07), fan("G", 0), fan("F", 0), FanFailed},
-		"a fan has no thresholds": {fan("F", 0x07), fan("F", 0x3f), fan("F", 0), FanFailed},
-		"a fan is switched off":   {availability(0x40), availability(0x04), availability(0x01), FanFailed},
+		"a fan has no reading":    {fan("F", 0x07), unavailable(fan("F", 0)), fan("F", 0), FanRedundancyLost},
+		"a fan is not listed":     {fan("F", 0x07), fan("G", 0), fan("F", 0), FanRedundancyLost},
+		"a fan has no thresholds": {fan("F", 0x07), fan("F", 0x3f), fan("F", 0), FanRedundancyLost},
+		"a fan is switched off":   {availability(0x40), availability(0x04), availability(0x01), FanRedundancyLost},
 		"a supply has no reading": {supply("S", 0x03), unavailable(supply("S", 0)), supply("S", 0x01), SupplyFailed},
 		"a supply is absent":      {supply("S", 0x03), supply("S", 0), supply("S", 0x01), SupplyFailed},
 	} {
 		for end, apply := range map[string]func(*server){
 			"repaired": func(s *server) { s.sensors[0] = c.repaired },
-			"released": func(s *server) { s.env.Replacements.Add(probes.Released) },
+			"released": func(s *server) { s.env.Replacements.Add(probes.Released(checkName)) },
 		} {
 			t.Run(name+" until it is "+end, func(t *testing.T) {
 				s := newServer(t, c.failed, fan("other", 0))
@@ -83,13 +83,13 @@ func TestReleaseKeepsWhatTheBMCStillReports(t *testing.T) {
 		expect(t, s, FanFailed, "F", "G")
 		s.sensors[1].Unavailable = true
 		s.err = ipmi.ErrPending
-		s.env.Replacements.Add(probes.Released)
+		s.env.Replacements.Add(probes.Released(checkName))
 		expect(t, s, FanFailed, "F", "G")
 		s.err = nil
 		expect(t, s, FanFailed, "F")
 
 		s.err = syscall.EIO
-		s.env.Replacements.Add(probes.Released)
+		s.env.Replacements.Add(probes.Released(checkName))
 		expect(t, s, Unreadable)
 		s.startAgent("second")
 		expect(t, s, Unreadable)

@@ -24,9 +24,9 @@ func TestFailuresOfAReleaseOutlastAPowerCycle(t *testing.T) {
 			s := newServer(t, fan(names.goodFan, 0), unavailable(fan(names.failedFan, 0)))
 			s.file = file
 			s.startAgent("next")
-			expect(t, s, FanFailed, names.failedFan)
-			s.sensors[1].Unavailable = false
 			expect(t, s, SupplyFailed, names.failedSupply)
+			s.sensors = append(s.sensors, supply(names.failedSupply, 0x01))
+			expect(t, s, FanRedundancyLost, names.failedFan)
 		})
 	}
 }

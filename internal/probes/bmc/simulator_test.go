@@ -38,9 +38,9 @@ func TestFaultsOfTheSimulator(t *testing.T) {
 		reading bmcsim.Reading
 		want    string
 	}{
-		"a stopped fan":         {bmcsim.Fan(1), bmcsim.FanStopped, FanFailed},
-		"a slow fan":            {bmcsim.Fan(12), bmcsim.FanTooSlow, FanFailed},
-		"a failed supply":       {bmcsim.Supply(2), bmcsim.SupplyFailed, SupplyFailed},
+		"a stopped fan":         {bmcsim.Fan(1), bmcsim.FanStopped, FanRedundancyLost},
+		"a slow fan":            {bmcsim.Fan(12), bmcsim.FanTooSlow, FanRedundancyLost},
+		"a failed supply":       {bmcsim.Supply(2), bmcsim.SupplyFailed, PowerRedundancyLost},
 		"a lost feed":           {bmcsim.Supply(2), bmcsim.SupplyFailed | bmcsim.SupplyInputLost, InputLost},
 		"a predicted failure":   {bmcsim.Supply(6), bmcsim.SupplyPredicted, FailurePredicted},
 		"lost fan redundancy":   {bmcsim.FanRedundancy, bmcsim.RedundancyLost, FanRedundancyLost},
@@ -77,5 +77,5 @@ func TestHungSimulatorGetsOneRequest(t *testing.T) {
 	}
 	sim.Resume()
 	<-env.BMC.Finished()
-	expect(t, newProbe(env), FanFailed, "FAN2")
+	expect(t, newProbe(env), FanRedundancyLost, "FAN2")
 }

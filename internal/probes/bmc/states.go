@@ -38,7 +38,8 @@ const (
 
 	readsRedundancy = 0x0b
 	fullyRedundant  = 1 << 0
-	redundancyLost  = 1<<1 | 1<<5
+	insufficient    = 1 << 5
+	redundancyLost  = 1<<1 | insufficient
 
 	readsOwnStates  = 0x6f
 	supplyPresent   = 1 << 0
@@ -62,7 +63,7 @@ type observation struct {
 	fault string
 	// present is true if the reading proves that the part exists, or that the group is redundant.
 	present bool
-	// works is true if the reading proves that the part has not failed.
+	// works is true if the reading proves that the part has not failed, or that the group has enough parts.
 	works bool
 }
 
@@ -117,16 +118,19 @@ func (all scan) observe(s ipmi.Sensor, seen bool) observation {
 
 // observeRedundancy accepts the milder states on a host that may have been built without redundancy.
 func observeRedundancy(s ipmi.Sensor, seen bool) observation {
-	lost := has(s, redundancyLost) || seen && has(s, ^uint8(fullyRedundant))
+	failure := SupplyFailed
+	if s.Type == types.SensorTypeFan {
+		failure = FanFailed
+	}
 	switch {
 	case has(s, fullyRedundant):
-		return observation{present: true}
-	case !lost:
-		return observation{}
-	case s.Type == types.SensorTypeFan:
-		return observation{fault: FanRedundancyLost}
+		return observation{present: true, works: true}
+	case has(s, insufficient):
+		return observation{fault: failure}
+	case has(s, redundancyLost), seen && has(s, ^uint8(fullyRedundant)):
+		return observation{fault: withReserve[failure], works: true}
 	}
-	return observation{fault: PowerRedundancyLost}
+	return observation{works: true}
 }
 
 // observeSupply gives a lost input precedence, because many supplies then also report a failure.

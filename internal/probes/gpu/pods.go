@@ -14,14 +14,15 @@ import (
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/decide/parts"
 	"github.com/fettle-dev/fettle/internal/gpunames"
+	"github.com/fettle-dev/fettle/internal/health"
 	"github.com/fettle-dev/fettle/internal/host/hostlayout"
 	"github.com/fettle-dev/fettle/internal/host/unixgrpc"
 	"github.com/fettle-dev/fettle/internal/probes"
 )
 
 // ListPods returns the pods, as NAMESPACE/NAME, to which the kubelet has assigned the GPU that each subject names. The empty subject
-// names all GPUs. A MIG device counts for its GPU only if its ID names that. It returns nil on a host without a kubelet.
-func ListPods(ctx context.Context, env probes.Env, hardware *fettlev1alpha1.HostHardware, subjects []string) (map[string][]string, error) {
+// names all GPUs. A MIG device counts for its GPU only if its ID names that. It returns none on a host without a kubelet.
+func ListPods(ctx context.Context, env probes.Env, hardware *fettlev1alpha1.HostHardware, subjects []string) (health.GPUPods, error) {
 	var response *podresourcesv1.ListPodResourcesResponse
 	socket := hostlayout.KubeletPath(env.Host, podResourcesFile)
 	dialErr, err := env.Sockets.Call(socketPath(env.Host, socket), func(conn grpc.ClientConnInterface) (err error) {
@@ -30,27 +31,34 @@ func ListPods(ctx context.Context, env probes.Env, hardware *fettlev1alpha1.Host
 	})
 	switch {
 	case errors.Is(dialErr, fs.ErrNotExist):
-		return nil, nil
+		return health.GPUPods{}, nil
 	case err != nil:
-		return nil, fmt.Errorf("query the kubelet on %s: %w", socket, cmp.Or(dialErr, err))
+		return health.GPUPods{}, fmt.Errorf("query the kubelet on %s: %w", socket, cmp.Or(dialErr, err))
 	}
 	gpus := slices.DeleteFunc(parts.Of(hardware), func(p fettlev1alpha1.Part) bool { return p.Kind != fettlev1alpha1.PartGPU })
-	bySubject := map[string][]string{}
+	gpuOf := func(d device) (fettlev1alpha1.Part, bool) {
+		if d.Minor >= 0 {
+			d.ID = env.NVIDIA.AddressOfMinor(d.Minor)
+		}
+		return gpuNamed(gpus, d.ID)
+	}
+	onUnknownGPU := podsWith(response, func(d device) bool {
+		_, known := gpuOf(d)
+		return !known && (d.isGPU || d.IsNVIDIA)
+	})
+	found := health.GPUPods{ByPart: map[string][]string{}, Complete: len(onUnknownGPU) == 0}
 	for _, subject := range subjects {
 		named := parts.Named(hardware, []string{subject})
-		bySubject[subject] = podsWith(response, func(d gpunames.Device) bool {
-			if d.Minor >= 0 {
-				d.ID = env.NVIDIA.AddressOfMinor(d.Minor)
-			}
-			gpu, known := gpuNamed(gpus, d.ID)
+		found.ByPart[subject] = podsWith(response, func(d device) bool {
+			gpu, known := gpuOf(d)
 			return subject == "" && (known || d.IsNVIDIA) || slices.Contains(named, gpu)
 		})
 	}
-	return bySubject, nil
+	return found, nil
 }
 
 // podsWith returns the pods in which a container has a selected device, from a device plugin or through a claim.
-func podsWith(response *podresourcesv1.ListPodResourcesResponse, selected func(gpunames.Device) bool) (pods []string) {
+func podsWith(response *podresourcesv1.ListPodResourcesResponse, selected func(device) bool) (pods []string) {
 	for _, pod := range response.GetPodResources() {
 		if slices.ContainsFunc(pod.GetContainers(), func(c *podresourcesv1.ContainerResources) bool { return slices.ContainsFunc(devicesOf(c), selected) }) {
 			pods = append(pods, pod.GetNamespace()+"/"+pod.GetName())
@@ -59,15 +67,21 @@ func podsWith(response *podresourcesv1.ListPodResourcesResponse, selected func(g
 	return pods
 }
 
-func devicesOf(container *podresourcesv1.ContainerResources) (all []gpunames.Device) {
+// device is a device of a container. isGPU is true if the name of its resource or its driver is that of a GPU.
+type device struct {
+	gpunames.Device
+	isGPU bool
+}
+
+func devicesOf(container *podresourcesv1.ContainerResources) (all []device) {
 	for _, devices := range container.GetDevices() {
 		for _, id := range devices.GetDeviceIds() {
-			all = append(all, gpunames.OfPlugin(id))
+			all = append(all, device{gpunames.OfPlugin(id), gpunames.IsResource(devices.GetResourceName())})
 		}
 	}
 	for _, claim := range container.GetDynamicResources() {
-		for _, device := range claim.GetClaimResources() {
-			all = append(all, gpunames.OfDriver(device.GetDriverName(), device.GetDeviceName()))
+		for _, d := range claim.GetClaimResources() {
+			all = append(all, device{gpunames.OfDriver(d.GetDriverName(), d.GetDeviceName()), slices.Contains(gpunames.Drivers, d.GetDriverName())})
 		}
 	}
 	return all

@@ -55,7 +55,7 @@ func TestListPods(t *testing.T) {
 		{Address: at[4], UUID: "GPU-renumbered"},
 		{Address: at[5], UUID: "GPU-5"},
 	}}}}
-	if pods, err := gpu.ListPods(t.Context(), a.env, hardware, at); pods != nil || err != nil {
+	if pods, err := gpu.ListPods(t.Context(), a.env, hardware, at); pods.ByPart != nil || pods.Complete || err != nil {
 		t.Errorf("without a kubelet: got %v, %v", pods, err)
 	}
 	build[gpu.DriverOptions](a, gpu.Driver, nil).expect("the minor numbers are read", "OK", "")
@@ -89,8 +89,34 @@ func TestListPods(t *testing.T) {
 		"": "n/whole n/shared n/containers n/lost n/gke n/gke-shared n/address n/moved n/unknown n/mig n/gke-mig n/claim n/mig-claim",
 	} {
 		pods, err := gpu.ListPods(t.Context(), a.env, hardware, []string{subject})
-		if got := strings.Join(pods[subject], " "); got != want || err != nil {
+		if got := strings.Join(pods.ByPart[subject], " "); got != want || err != nil {
 			t.Errorf("%q: got %q, %v, want %q", subject, got, err, want)
 		}
+	}
+}
+
+func TestListOfPodsIsCompleteIfEveryGPUIsKnown(t *testing.T) {
+	hardware := &fettlev1alpha1.HostHardware{GPUs: []fettlev1alpha1.DeviceGroup{{Devices: []fettlev1alpha1.HostDevice{{Address: "0000:1b:00.0", UUID: "GPU-0"}}}}}
+	for pod, want := range map[string]bool{
+		"whole nvidia.com/gpu GPU-0":                  true,
+		"nic nvidia.com/hostdev 5":                    true,
+		"channel compute-domain.nvidia.com channel-0": true,
+		"mig nvidia.com/mig-1g.10gb MIG-5":            false,
+		"index nvidia.com/gpu 3":                      false,
+		"claim gpu.amd.com gpu-0":                     false,
+	} {
+		t.Run(strings.Fields(pod)[0], func(t *testing.T) {
+			a := newFixture(t, fakenvml.NewDGX(t, "550.54.15"))
+			a.env.Sockets = unixgrpc.New()
+			t.Cleanup(a.env.Sockets.Close)
+			a.Write("/var/lib/kubelet/pod-resources/x", "")
+			server := grpc.NewServer()
+			podresourcesv1.RegisterPodResourcesListerServer(server, podKubelet{pods: []string{pod}})
+			go server.Serve(listen(t, filepath.Join(a.Dir, "var/lib/kubelet/pod-resources/kubelet.sock")))
+			t.Cleanup(server.Stop)
+			if got, err := gpu.ListPods(t.Context(), a.env, hardware, []string{"GPU-0"}); got.Complete != want || err != nil {
+				t.Errorf("got %+v, %v", got, err)
+			}
+		})
 	}
 }

@@ -52,7 +52,7 @@ func TestVanishedInterface(t *testing.T) {
 			store.Save(cardsBaseline, savedCards{Uplinks: p.uplinks, Cards: p.cards})
 			p = newInterfacesProbe(probes.Env{Host: host, Baselines: store}, InterfacesOptions{DefaultRoute: true})
 			p.cards = p.followCards(tc.after)
-			r := p.evaluate(append(tc.after, lo()), p.uplinks, p.cards...)
+			r := p.evaluate(append(tc.after, lo()), p.uplinks, nil, p.cards...)
 			if got := strings.Join(append([]string{r.Reason}, r.Subjects.List()...), " "); got != tc.want {
 				t.Errorf("got %q, want %q: %s", got, tc.want, r.Message)
 			}

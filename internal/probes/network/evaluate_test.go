@@ -90,7 +90,7 @@ func TestEvaluateInterfaces(t *testing.T) {
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			o := InterfacesOptions{Interfaces: strings.Fields(tc.configured), Addresses: !tc.noAddress}
-			got := o.evaluate(tc.links, strings.Fields(tc.uplinks))
+			got := o.evaluate(tc.links, strings.Fields(tc.uplinks), nil)
 			if got.Verdict != tc.verdict || got.Reason != tc.reason || (tc.message != "" && got.Message != tc.message) || got.Message != health.Normalise(got.Message) {
 				t.Errorf("got %+v", got)
 			}

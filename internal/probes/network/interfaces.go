@@ -30,6 +30,8 @@ const (
 	InterfacesUnreadable    = "InterfacesUnreadable"
 )
 
+const interfacesName = "interfaces"
+
 // interfacesReasons is part of the public API.
 var interfacesReasons = reasons.Table{
 	{Name: LoopbackDown, Severity: reasons.Fatal, Class: reasons.NotHardware, Description: "the loopback interface is missing, is down or does not have 127.0.0.1", Action: "run ip link set lo up; the kernel adds the address"},
@@ -39,7 +41,7 @@ var interfacesReasons = reasons.Table{
 	{Name: NetworkCardLost, Severity: reasons.Fatal, Class: reasons.Broken, Description: "the card of a required network interface has left the bus", Diagnosis: "check whether the card is detected (lspci)", Remedy: reasons.Reboot("power-cycle the host"), Action: "reseat or replace the card"},
 	{Name: InterfaceNoAddress, Severity: reasons.Fatal, Class: reasons.NotHardware, Description: "a required network interface has no address", Action: "check the DHCP client or the network configuration"},
 	{Name: InterfaceRedundancyLost, Severity: reasons.Degraded, Class: reasons.ForInformation, Description: "some, but not all, of the interfaces with a default route have failed", Action: "see the message for the interface and the cause"},
-	{Name: BondDegraded, Severity: reasons.Degraded, Class: reasons.ForInformation, Description: "a member of a bond is down, or its card has left the bus", Action: "check /proc/net/bonding, and the cable, transceiver and switch port of the member named in the message"},
+	{Name: BondDegraded, Severity: reasons.Degraded, Class: reasons.NeedsVisit, Description: "a member of a bond is down, or its card has left the bus", Action: "check /proc/net/bonding, and the cable, transceiver and switch port of the member named in the message"},
 	{Name: InterfacesUnreadable, Severity: reasons.Unknown, Description: "the host's network interfaces could not be listed", Action: "see the message; the agent needs netlink sockets and the host's network namespace"},
 }
 
@@ -71,7 +73,7 @@ func (o InterfacesOptions) Validate(report func(what, allowed string, keys ...st
 // An interface needs no address if the loopback or a dummy interface has one, or if its default route has a source
 // address. This is common on hosts that use BGP over unnumbered links.
 var Interfaces = probes.Define(probes.Kind{
-	Name:           "interfaces",
+	Name:           interfacesName,
 	Condition:      "fettle.dev/NetworkReady",
 	Description:    "Checks that the loopback, the interfaces with a default route and the configured interfaces are up and have a carrier and an address; changes are detected immediately, and count after ten seconds.",
 	Reads:          "links, addresses and routes over rtnetlink",
@@ -87,7 +89,8 @@ var Interfaces = probes.Define(probes.Kind{
 }, func(env probes.Env, o InterfacesOptions) probes.Probe { return newInterfacesProbe(env, o) })
 
 func newInterfacesProbe(env probes.Env, o InterfacesOptions) *interfacesProbe {
-	p := &interfacesProbe{host: env.Host, baselines: env.Baselines, InterfacesOptions: o}
+	p := &interfacesProbe{host: env.Host, baselines: env.Baselines, replacements: env.Replacements, InterfacesOptions: o}
+	p.members = loadMembers(p.baselines)
 	var saved savedCards
 	p.baselines.Load(cardsBaseline, &saved)
 	p.cards = saved.Cards
@@ -105,11 +108,13 @@ const (
 )
 
 type interfacesProbe struct {
-	host      *hostfs.Root
-	baselines *baselines.Store
+	host         *hostfs.Root
+	baselines    *baselines.Store
+	replacements *probes.Replacements
 	InterfacesOptions
 	uplinks []string
 	cards   []card
+	members bondMembers
 	filter  atomic.Pointer[eventFilter] // read by Watch
 }
 
@@ -134,7 +139,12 @@ func (p *interfacesProbe) Run(context.Context) health.Result {
 	p.filter.Store(p.newFilter(links, p.uplinks))
 	p.cards = p.followCards(links)
 	p.baselines.Save(cardsBaseline, savedCards{Uplinks: p.uplinks, Cards: p.cards})
-	return p.evaluate(links, p.uplinks, p.cards...)
+	if slices.Contains(p.replacements.Take(membersBaseline), probes.Released(interfacesName)) {
+		p.members = nil
+	}
+	p.members = p.members.update(links, p.isRequiredNow)
+	p.baselines.Save(membersBaseline, p.members)
+	return p.evaluate(links, p.uplinks, p.members, p.cards...)
 }
 
 // Watch triggers a run when a checked interface or a default route changes.
@@ -203,15 +213,15 @@ func lowerLinks(links []link, top link) []link {
 type fault struct{ reason, subject, detail string }
 
 // evaluate returns the result for the host's interfaces. uplinks names those that have a default route.
-func (o InterfacesOptions) evaluate(links []link, uplinks []string, cards ...card) health.Result {
+func (o InterfacesOptions) evaluate(links []link, uplinks []string, members bondMembers, cards ...card) health.Result {
 	faults := slices.Concat(o.checkLoopback(links), o.checkConfigured(links), o.checkUplinks(links, uplinks), o.checkBonds(links, uplinks))
-	faults = explainByCards(faults, cards)
+	faults = members.addMissing(explainByCards(faults, cards), links)
 	if len(faults) == 0 {
 		checked := slices.Concat([]string{"loopback"}, uplinks, o.Interfaces)
 		return probes.OK("interfaces are up: %s", strings.Join(unique(checked), ", "))
 	}
 	slices.SortStableFunc(faults, func(a, b fault) int { return severity(b) - severity(a) })
-	return resultOf(faults)
+	return members.grade(resultOf(faults))
 }
 
 // resultOf returns the result for faults that are sorted by severity. Its message describes all, and its subjects have the first reason.

@@ -21,7 +21,7 @@ func TestLostCardOfAReleaseStaysKnown(t *testing.T) {
 	defer store.Close()
 	p := newInterfacesProbe(probes.Env{Host: host, Baselines: store}, InterfacesOptions{DefaultRoute: true})
 	links := []link{lo(), wired(9, "bond0", withKind("bond")), wired(3, "eth1", memberOf(9))}
-	if r := p.evaluate(links, p.uplinks, p.followCards(links)...); r.Reason != BondDegraded || r.Subjects != "eth0" {
+	if r := p.evaluate(links, p.uplinks, nil, p.followCards(links)...); r.Reason != BondDegraded || r.Subjects != "eth0" {
 		t.Errorf("got %+v, want %s for eth0", r, BondDegraded)
 	}
 }

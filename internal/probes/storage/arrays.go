@@ -34,7 +34,7 @@ const (
 var arraysReasons = reasons.Table{
 	{Name: ArrayFailed, Severity: reasons.Fatal, Class: reasons.Broken, Description: "a software RAID array of the node has lost more disks than its level tolerates, or is inactive since then", Diagnosis: "run mdadm --detail for the array", Action: "reconnect or replace the array's missing disks"},
 	kernellog.VolumeFailedReason,
-	{Name: ArrayDegraded, Severity: reasons.Degraded, Class: reasons.ForInformation, Description: "a software RAID array is missing disks", Diagnosis: "find the failed disk with mdadm --detail", Action: "replace the failed disk, and add the new one to the array"},
+	{Name: ArrayDegraded, Severity: reasons.Degraded, Class: reasons.NeedsVisit, Description: "a software RAID array is missing disks", Diagnosis: "find the failed disk with mdadm --detail", Action: "replace the failed disk, and add the new one to the array"},
 	{Name: ArrayInactive, Severity: reasons.Degraded, Class: reasons.ForInformation, Description: "a software RAID array was assembled but not started, usually because disks are missing", Action: "run mdadm --detail for the array; if it does not belong to this host, stop it with mdadm --stop"},
 	{Name: ArrayUnreadable, Severity: reasons.Unknown, Description: "the state of a software RAID array could not be read", Action: "see the message; the agent needs the host's /sys"},
 }

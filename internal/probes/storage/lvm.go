@@ -33,7 +33,7 @@ var lvmReasons = reasons.Table{
 	{Name: PoolFailed, Severity: reasons.Fatal, Description: "a thin pool has failed, has become read-only or has damaged metadata", Action: "check the kernel log; deactivate the pool and repair it (lvconvert --repair)"},
 	{Name: PoolFull, Severity: reasons.Fatal, Description: "a thin pool is full, so writes block or fail even if its filesystems show free space", Action: "extend the pool (lvextend), remove volumes or run fstrim"},
 	{Name: VolumeUnreadable, Severity: reasons.Unknown, Description: "the state of a logical volume could not be read", Action: "see the message; the agent needs CAP_SYS_ADMIN and access to /dev/mapper/control"},
-	{Name: VolumeDegraded, Severity: reasons.Degraded, Description: "a RAID volume has lost a disk, or a snapshot is no longer usable", Action: "run lvs -a -o+lv_health_status; replace the disk (lvconvert --repair), or remove the snapshot"},
+	{Name: VolumeDegraded, Severity: reasons.Degraded, Class: reasons.NeedsVisit, Description: "a RAID volume has lost a disk, or a snapshot is no longer usable", Action: "run lvs -a -o+lv_health_status; replace the disk (lvconvert --repair), or remove the snapshot"},
 	{Name: PoolLow, Severity: reasons.Degraded, Description: "a thin pool is low on data or metadata space", Action: "extend the pool (lvextend, with --poolmetadatasize for metadata) before it is full"},
 }
 
@@ -81,6 +81,7 @@ func (l *lvmProbe) Run(ctx context.Context) health.Result {
 		return probes.NotApplicable("the host has no logical volumes")
 	}
 	found, pools := findings{}, map[string]poolLevels{}
+	var lostDisk bool
 	for _, name := range names {
 		status, err := l.env.Files.MapperStatus(ctx, l.env.Host.Path("/dev/mapper/control"), name)
 		// The status formats are described in the kernel's Documentation/admin-guide/device-mapper.
@@ -95,12 +96,17 @@ func (l *lvmProbe) Run(ctx context.Context) health.Result {
 			found.add(VolumeUnreadable, name, name+" has an unrecognized status")
 		case target == "raid" && strings.Contains(fields[2], "D"):
 			found.add(VolumeDegraded, name, name+" has lost a disk")
+			lostDisk = true
 		case target == "snapshot" && (status == "Invalid" || status == "Overflow"):
 			found.add(VolumeDegraded, name, name+" is an invalid or overflowed snapshot")
 		}
 	}
 	l.pools = pools
-	return found.result(lvmReasons, "all logical volumes are intact and have free space")
+	all := found.result(lvmReasons, "all logical volumes are intact and have free space").All()
+	for i := range all {
+		all[i].NoVisit = all[i].Reason == VolumeDegraded && !lostDisk
+	}
+	return health.First(all...)
 }
 
 // volumes returns the sorted names of LVM's device mapper devices.

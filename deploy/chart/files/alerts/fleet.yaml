@@ -7,7 +7,7 @@ groups:
         expr: |-
           sum without (state) (max without (instance, pod) (fettle_agents{state=~"Silent|Overdue"})) > 0
           unless max without (instance, pod) (
-            sum without (state) (fettle_agents{state=~"Silent|Overdue"}) <= fettle_silent_agent_tickets and on () ALERTS{alertname="FettleTicket"}
+            sum without (state) (fettle_agents{state=~"Silent|Overdue"}) <= fettle_silent_agent_tickets and on () ALERTS{alertname="FettleTicket",serving=""}
           )
         for: 10m
         labels: {severity: warning}
@@ -57,7 +57,7 @@ groups:
             unless on (instance, rule) fettle_rule_info{dry_run="true"}
             unless on (instance, rule) rate(fettle_bootstrap_completed_total[10m]) > 0
             unless on (instance, rule) (
-              fettle_rule_nodes{state="held"} <= ignoring (state) fettle_rule_tickets and on () ALERTS{alertname="FettleTicket"}
+              fettle_rule_nodes{state="held"} <= ignoring (state) fettle_rule_tickets and on () ALERTS{alertname="FettleTicket",serving=""}
             )
             unless on (instance, rule) (
               fettle_rule_nodes{rule="hardware-service",state="held"}

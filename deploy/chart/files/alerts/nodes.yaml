@@ -4,7 +4,7 @@ groups:
     interval: 30s
     rules:
       - alert: FettleNodeUnhealthy
-        expr: fettle_condition_status{type="fettle.dev/Healthy",status="False"} == 1 unless on (node) ALERTS{alertname="FettleTicket"}
+        expr: fettle_condition_status{type="fettle.dev/Healthy",status="False"} == 1 unless on (node) ALERTS{alertname="FettleTicket",serving=""}
         for: 10m
         labels: {severity: warning}
         annotations:
@@ -14,7 +14,7 @@ groups:
             Run: kubectl fettle why {{ $labels.node }}
           runbook_url: https://github.com/fettle-dev/fettle/blob/main/docs/operations/runbooks.md#fettlenodeunhealthy
       - alert: FettleCheckDegraded
-        expr: fettle_check_status{status=~"degraded|unknown"} == 1 unless on (instance, check) fettle_check_dry_run == 1 unless on (node) ALERTS{alertname="FettleTicket"}
+        expr: fettle_check_status{status=~"degraded|unknown"} == 1 unless on (instance, check) fettle_check_dry_run == 1 unless on (node) ALERTS{alertname="FettleTicket",serving=""}
         for: 1h
         labels: {severity: info}
         annotations:
@@ -24,7 +24,7 @@ groups:
             Run: kubectl fettle why {{ $labels.node }}
           runbook_url: https://github.com/fettle-dev/fettle/blob/main/docs/operations/runbooks.md#fettlecheckdegraded
       - alert: FettleAgentUnreachable
-        expr: up{job="fettle-agent"} == 0 unless on (node) ALERTS{alertname="FettleTicket"}
+        expr: up{job="fettle-agent"} == 0 unless on (node) ALERTS{alertname="FettleTicket",serving=""}
         for: 15m
         labels: {severity: warning}
         annotations:
@@ -34,7 +34,7 @@ groups:
             Run: kubectl fettle why {{ $labels.node }}
           runbook_url: https://github.com/fettle-dev/fettle/blob/main/docs/operations/runbooks.md#fettleagentunreachable
       - alert: FettleAgentRestarting
-        expr: changes(process_start_time_seconds{job="fettle-agent"}[30m]) > 3 unless on (node) ALERTS{alertname="FettleTicket"}
+        expr: changes(process_start_time_seconds{job="fettle-agent"}[30m]) > 3 unless on (node) ALERTS{alertname="FettleTicket",serving=""}
         for: 1m
         labels: {severity: warning}
         annotations:
@@ -43,7 +43,7 @@ groups:
             The agent of node {{ $labels.node }} restarted {{ $value }} times in 30 minutes.
           runbook_url: https://github.com/fettle-dev/fettle/blob/main/docs/operations/runbooks.md#fettleagentrestarting
       - alert: FettleResultsNotPublished
-        expr: (fettle_cluster_joined == 0 or fettle_lease_held == 0 or fettle_publish_current == 0) unless on (node) ALERTS{alertname="FettleTicket"}
+        expr: (fettle_cluster_joined == 0 or fettle_lease_held == 0 or fettle_publish_current == 0) unless on (node) ALERTS{alertname="FettleTicket",serving=""}
         for: 10m
         labels: {severity: warning}
         annotations:

@@ -30,7 +30,7 @@ groups:
         expr: |-
           max without (instance, pod) (fettle_repair_shared_cause_nodes) > 0
           unless on (repair_policy, repair_rule) (
-            fettle_repair_shared_cause_nodes <= fettle_repair_shared_cause_tickets and on () ALERTS{alertname="FettleTicket"}
+            fettle_repair_shared_cause_nodes <= fettle_repair_shared_cause_tickets and on () ALERTS{alertname="FettleTicket",serving=""}
           )
           unless on (repair_policy) fettle_repair_policy_state{state="DryRun"} == 1
         for: 30m
@@ -65,7 +65,7 @@ groups:
             Run: kubectl fettle hosts --by reason
           runbook_url: https://github.com/fettle-dev/fettle/blob/main/docs/operations/runbooks.md#fettlerepairstorm
       - alert: FettleNodesQuarantined
-        expr: max without (instance, pod, phase) (fettle_maintenances{phase="Quarantined"}) > 0 unless on () ALERTS{alertname="FettleTicket"}
+        expr: max without (instance, pod, phase) (fettle_maintenances{phase="Quarantined"}) > 0 unless on () ALERTS{alertname="FettleTicket",serving=""}
         for: 10m
         labels: {severity: warning}
         annotations:
@@ -100,7 +100,7 @@ groups:
                 or fettle_maintenance_phase_age_seconds{reason="FinishingJobs"}
               )
             )
-            or (fettle_maintenance_phase_age_seconds{reason="AwaitsProvider"} > 86400 unless on () ALERTS{alertname="FettleTicket"})
+            or (fettle_maintenance_phase_age_seconds{reason="AwaitsProvider"} > 86400 unless on () ALERTS{alertname="FettleTicket",serving=""})
           )
         for: 15m
         labels: {severity: warning}

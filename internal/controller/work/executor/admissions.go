@@ -37,6 +37,8 @@ type admissionState struct {
 	// quarantine is the latest drain of a quarantine. Other work on the node reports what it does to the jobs.
 	quarantine drains.Quarantine
 	gpuWatch   gpuWatch
+	// partsRead is the cached Host whose parts have ruled out the return of a quarantine.
+	partsRead *fettlev1alpha1.Host
 }
 
 // recordDrainStep stores the result of a drain step.

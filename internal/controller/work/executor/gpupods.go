@@ -35,7 +35,7 @@ type gpuWatch struct {
 	ended      bool
 }
 
-// tendFaultyGPUs reports the pods on the node's faulty GPUs, and evicts those that have crashed. It only logs errors, because they
+// tendFaultyGPUs reports the pods on the node's faulty GPUs, and evicts those that must leave before a drain. It only logs errors, because they
 // must not delay the repair.
 func (r *nodeReconciler) tendFaultyGPUs(ctx context.Context) {
 	faults := gpupods.Faults(r.host)
@@ -65,7 +65,7 @@ func (r *nodeReconciler) tendFaultyGPUs(ctx context.Context) {
 	}
 	watch.next = r.now.Add(evictionRetry)
 	switch {
-	case err != nil, slices.ContainsFunc(hits, gpupods.Hit.Crashed): // a new permit is no event
+	case err != nil, slices.ContainsFunc(hits, gpupods.Hit.Crashed), slices.ContainsFunc(hits, gpupods.Hit.RunsBroken): // a new permit is no event
 		watch.clearSince = time.Time{}
 		r.requeueAfter(evictionRetry)
 	case slices.ContainsFunc(hits, gpupods.Hit.Runs):
@@ -140,7 +140,8 @@ func (r *nodeReconciler) evictCrashedPod(ctx context.Context, hit gpupods.Hit) [
 	if node == nil {
 		return nil
 	}
-	config, evicts := repair.CrashEviction(hit, node, r.o.Ledger.CrashPermits(node.Name), time.Now())
+	permits := r.o.Ledger.CrashPermits(node.Name)
+	config, evicts := repair.CrashEviction(hit, node, permits, time.Now())
 	if !evicts {
 		return nil
 	}
@@ -151,7 +152,13 @@ func (r *nodeReconciler) evictCrashedPod(ctx context.Context, hit gpupods.Hit) [
 	}
 	remaining := r.executor.drainer.Evict(ctx, plan, config, drain.Hooks{
 		MayEvict: func() bool { return r.evictableNode(ctx) != nil },
-		Evicted:  func(*corev1.Pod) { r.executor.recordCrashEviction(hit) },
+		Evicted: func(pod *corev1.Pod) {
+			if permits.Repair != nil && !hit.Crashed() {
+				r.executor.recordEviction(permits.Repair, pod)
+				return
+			}
+			r.executor.recordCrashEviction(hit)
+		},
 	})
 	r.executor.reportBlockedCrash(hit, remaining)
 	return remaining

@@ -9,6 +9,7 @@ import (
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/controller/events"
+	"github.com/fettle-dev/fettle/internal/controller/hosts"
 	"github.com/fettle-dev/fettle/internal/decide/faults"
 	"github.com/fettle-dev/fettle/internal/decide/maintenance"
 	"github.com/fettle-dev/fettle/internal/decide/parts"
@@ -50,12 +51,7 @@ func (r *nodeReconciler) warnOfMovedParts(ctx context.Context) error {
 	if _, changed := r.executor.newParts.LoadAndDelete(r.node.Name); !changed {
 		return nil
 	}
-	var failures []parts.Failure
-	for _, records := range r.o.Ledger.Maintenances() {
-		for _, record := range records {
-			failures = append(failures, parts.FailuresOf(record.Object)...)
-		}
-	}
+	failures := r.failedParts()
 	if len(failures) == 0 {
 		return nil
 	}
@@ -71,4 +67,36 @@ func (r *nodeReconciler) warnOfMovedParts(ctx context.Context) error {
 		})
 	}
 	return nil
+}
+
+// failedParts returns the parts that any Maintenance has shown to be faulty.
+func (r *nodeReconciler) failedParts() (failures []parts.Failure) {
+	for _, records := range r.o.Ledger.Maintenances() {
+		for _, record := range records {
+			failures = append(failures, parts.FailuresOf(record.Object)...)
+		}
+	}
+	return failures
+}
+
+// resumeQuarantine continues the quarantine of a deleted Node if the new one has its faulty GPU. It reads each set of parts once.
+func (r *nodeReconciler) resumeQuarantine(ctx context.Context, m *fettlev1alpha1.Maintenance) (resumed *fettlev1alpha1.Maintenance, _ error) {
+	if r.node == nil || !maintenance.MayReturnBroken(m, faults.Of(r.node, r.host), r.o.Ledger.HistoryOf(r.node.Name)) {
+		return nil, nil
+	}
+	key := quarantineWork + "/" + m.Name
+	if read := r.executor.admissions.get(r.node.Name, key).partsRead; read != nil && read.UID == r.host.UID && hosts.SameParts(read, r.host) {
+		return nil, nil
+	}
+	health, err := r.liveHealth(ctx, r.node)
+	if err != nil {
+		return nil, err
+	}
+	if status, found := maintenance.ReturnedBroken(m, health, r.now); found {
+		r.o.Log.Info("quarantine continues on a new Node with the faulty GPU", "maintenance", m.Name, "node", r.node.Name)
+		return r.writeMaintenance(ctx, m, status, "")
+	}
+	r.executor.admissions.syncWithPlan(r.node.Name, key, nil)
+	r.executor.admissions.update(r.node.Name, key, func(s *admissionState) { s.partsRead = r.host })
+	return nil, nil
 }

@@ -37,6 +37,7 @@ const quarantineWork = "/quarantine"
 func (r *nodeReconciler) quarantineInput(ctx context.Context, in maintenance.Input) maintenance.Input {
 	m := in.Maintenance
 	history := r.o.Ledger.HistoryOf(r.node.Name)
+	in.Failures = r.failedParts
 	in.Superseded = maintenance.IsSuperseded(m, history)
 	in.Busy = maintenance.HasOtherWork(m, slices.DeleteFunc(slices.Clone(history), maintenance.IsOnHold)) || r.isInRollout()
 	in.OtherWork = in.Busy || maintenance.HasOtherWork(m, history)

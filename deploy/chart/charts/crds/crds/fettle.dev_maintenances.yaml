@@ -1394,8 +1394,8 @@ spec:
                           type: string
                         class:
                           description: |-
-                            class is Broken, NeedsService, NotHardware or ForInformation. All but the last mean that the node should take no new job. It is
-                            absent while the status is unknown.
+                            class is Broken, NeedsService, NotHardware, NeedsVisit or ForInformation. The first three mean that the node should take no new
+                            job. It is absent while the status is unknown.
                           maxLength: 32
                           type: string
                         codes:
@@ -1581,8 +1581,8 @@ spec:
                           type: string
                         class:
                           description: |-
-                            class is Broken, NeedsService, NotHardware or ForInformation. All but the last mean that the node should take no new job. It is
-                            absent while the status is unknown.
+                            class is Broken, NeedsService, NotHardware, NeedsVisit or ForInformation. The first three mean that the node should take no new
+                            job. It is absent while the status is unknown.
                           maxLength: 32
                           type: string
                         codes:

@@ -1,0 +1,105 @@
+package gpupods
+
+import (
+	"slices"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+
+	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/decide/faults"
+	"github.com/fettle-dev/fettle/internal/reasons"
+	"github.com/fettle-dev/fettle/internal/reasons/builtin"
+)
+
+// otherFaultTime is how long a fault of the whole node must last before it costs the jobs that the repair of another fault spares.
+const otherFaultTime = 5 * time.Minute
+
+// Reach is which jobs the faults of a repair have broken. The zero value stands for all.
+type Reach struct {
+	// Limited is true if only Pods are broken. Those are the pods of the faulty GPUs, as NAMESPACE/NAME.
+	Limited bool
+	Pods    []string
+	// Changes is when the Reach may grow without an event, or zero.
+	Changes time.Time
+}
+
+// Includes reports whether the faults have broken a pod.
+func (r Reach) Includes(pod *corev1.Pod) bool {
+	return !r.Limited || slices.Contains(r.Pods, pod.Namespace+"/"+pod.Name)
+}
+
+// ReachOf returns the Reach of a repair's faults, and of all others that have broken hardware of its node. It reads the last report
+// of a silent agent too, because that agent's silence ends no job.
+func ReachOf(m *fettlev1alpha1.Maintenance, h faults.Health, now time.Time) Reach {
+	h.Reporting = true
+	matches := h.Matches(m.Spec.Repair.When)
+	for _, match := range matches {
+		isExplained := func(c fettlev1alpha1.HostCheck) bool { return isCause(c, match) }
+		if !slices.ContainsFunc(h.Checks, isExplained) { // another detector's condition names no GPU
+			return Reach{}
+		}
+	}
+	r := Reach{Limited: len(matches) > 0}
+	for _, c := range h.Checks {
+		at := slices.IndexFunc(matches, func(match faults.Match) bool { return isCause(c, match) })
+		if at < 0 && builtin.ClassOf(c) != fettlev1alpha1.ClassBroken {
+			continue
+		}
+		pods, complete := podsOf(c, h.Host)
+		counts := c.Since.Add(otherFaultTime)
+		if at >= 0 {
+			counts = matches[at].Due
+		}
+		if answered := queryEnd(c, m, h, now); answered.After(counts) {
+			counts = answered
+		}
+		switch {
+		case complete:
+			r.Pods = append(r.Pods, pods...)
+		case !counts.After(now):
+			return Reach{}
+		case r.Changes.IsZero() || counts.Before(r.Changes):
+			r.Changes = counts
+		}
+	}
+	return r
+}
+
+// isCause reports whether a check is the fault that a rule has matched, or sets its condition.
+func isCause(c fettlev1alpha1.HostCheck, match faults.Match) bool {
+	return match.Trigger.Check == c.Check || slices.Contains(builtin.FalseConditions(c), match.Trigger.Condition)
+}
+
+// podsOf returns the pods that a fault breaks. complete is false if it may break others too.
+func podsOf(c fettlev1alpha1.HostCheck, host *fettlev1alpha1.Host) (pods []string, complete bool) {
+	if reach := builtin.Reason(c.Reason).Reach; reach != "" {
+		return nil, reach == reasons.NoJobs
+	}
+	for _, part := range c.Subjects {
+		at := slices.IndexFunc(host.Status.Faults, func(f fettlev1alpha1.HostFault) bool {
+			return f.PodsComplete && f.Check == c.Check && f.Reason == c.Reason && f.Part == part
+		})
+		if at < 0 {
+			return nil, false
+		}
+		pods = append(pods, host.Status.Faults[at].Pods...)
+	}
+	return pods, len(c.Subjects) > 0
+}
+
+// queryEnd returns until when the agent may still name the pods of a fault, because it reports the fault first. It is zero for a
+// fault that names no GPU. The repair's own age covers a host whose clock is wrong.
+func queryEnd(c fettlev1alpha1.HostCheck, m *fettlev1alpha1.Maintenance, h faults.Health, now time.Time) time.Time {
+	namesGPU := slices.ContainsFunc(c.Subjects, func(part string) bool { return isGPU(h.Hardware(), part) })
+	if !namesGPU || builtin.Reason(c.Reason).Reach != "" {
+		return time.Time{}
+	}
+	asked := m.CreationTimestamp.Time
+	for _, f := range h.Host.Status.Faults {
+		if f.Check == c.Check && f.Start.After(asked) && f.Start.Sub(now) < queryDelay {
+			asked = f.Start.Time
+		}
+	}
+	return asked.Add(queryDelay)
+}
