@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -238,4 +239,28 @@ func upgradedEnv(t *testing.T, commit string) probes.Env {
 		host.Close()
 	})
 	return env
+}
+
+func TestFaultThatAReleaseHasSilencedStaysEnded(t *testing.T) {
+	const commit = "c6275df4"
+	saved := openReleasedHealth(t, commit).Faults
+	f := saved[slices.IndexFunc(saved, func(f health.Fault) bool { return f.Occurrence != "" })]
+	at, err := strconv.ParseUint(f.Occurrence, 10, 64)
+	if err != nil {
+		t.Fatal(err)
+	}
+	found := health.Result{
+		Verdict: health.Fatal, Reason: f.Reason, Codes: health.NewCodes(map[string]fettlev1alpha1.FaultCodes{f.Part: f.Codes}),
+		Occurrences: health.NewOccurrences(map[string]uint64{f.Part: at}),
+	}.About(f.Part)
+	engine := upgradedEngine(t, commit, stored.BootID)
+	engine.Observe(f.Check, found, upgradeTimes[commit])
+	engine.SetSilences(nil, upgradeTimes[commit])
+	engine.Observe(f.Check, found, upgradeTimes[commit])
+	counts := func(other fettlev1alpha1.HostFault) bool {
+		return other.Part == f.Part && other.Reason == f.Reason && other.IsOpen() && (other.Remembered || !other.Silenced)
+	}
+	if faults := engine.Report().Faults; slices.ContainsFunc(faults, counts) {
+		t.Errorf("%s is back in %+v", f.Describe(), faults)
+	}
 }

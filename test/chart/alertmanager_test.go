@@ -14,6 +14,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/fettle-dev/fettle/internal/decide/ticket"
 	"github.com/fettle-dev/fettle/test/await"
 	"github.com/fettle-dev/fettle/test/fleet"
 	"github.com/fettle-dev/fettle/test/manual"
@@ -118,11 +119,11 @@ func TestTicketsReachTheReceiver(t *testing.T) {
 		"scrape_configs": []object{{"job_name": "fettle-controller", "static_configs": []object{{"targets": targets}}}},
 		"alerting":       object{"alertmanagers": []object{{"static_configs": []object{{"targets": []string{startAlertmanager(t, r)}}}}}},
 	}, write(t, c.get(t, "configmap/fettle-prometheus", `{.data.alerts\.yaml}`)))
-	r.expect(t, "Node dead needs a person: NotReady. Run: kubectl fettle ticket dead", "firing dead", firing(0)+", "+firing(1)+", "+firing(2))
+	r.expect(t, "Node dead needs a person: NotReady. Action: "+ticket.DeadAction+". Ticket ", "firing dead", firing(0)+", "+firing(1)+", "+firing(2))
 
 	for _, i := range []int{3, 4} { // two nodes with one fault are no incident
 		must.NoError(t, nodes.SetCheck(t.Context(), i, fleet.Failure("gpu-memory", "RowRemapFailed", fleet.GPUAddress(1))))
-		r.expect(t, "RowRemapFailed on "+fleet.GPUAddress(1)+". Run: kubectl fettle ticket "+nodes.Name(i), firing(i))
+		r.expect(t, "RowRemapFailed on "+fleet.GPUAddress(1)+". Action: replace the GPU", firing(i))
 	}
 
 	first.Stop(time.Minute)

@@ -3,8 +3,10 @@ package main
 import (
 	"fmt"
 	"strings"
+	"time"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/decide/ticket"
 	"github.com/fettle-dev/fettle/internal/probes/bmc"
 	"github.com/fettle-dev/fettle/internal/probes/gpu"
 	"github.com/fettle-dev/fettle/test/fleet"
@@ -17,6 +19,8 @@ type fault struct {
 	rebootCures       bool
 	// part is the PCI address of what the technician replaces. It is empty for a part that is swapped while the host runs.
 	part string
+	// age dates the fault back, so that its ticket needs no wait.
+	age time.Duration
 }
 
 var faults = []fault{
@@ -33,17 +37,21 @@ var faults = []fault{
 		symptom: symptom("infiniband", gpu.InfiniBandPortLost, "the GPUs have lost ports: %s at "+fleet.CardAddress(2)+" (Polling)", "mlx5_2/1"),
 	},
 	{
-		name: "fan", description: "a fan stops; it needs a new fan",
-		symptom: symptom("bmc", bmc.FanFailed, "a fan has failed or is critically slow: %s", "FAN3"),
+		name: "fan", description: "a fan stopped half an hour ago; the node keeps working", age: ticket.After,
+		symptom: symptom("bmc", bmc.FanRedundancyLost, "one fan has failed, or the fans are not fully redundant: %s", "FAN3"),
+	},
+	{
+		name: "fans", description: "two fans stop; it needs new fans",
+		symptom: symptom("bmc", bmc.FanFailed, "a fan has failed or is critically slow, and there is no reserve: %s", "FAN7", "FAN8"),
 	},
 }
 
 // brokenDriver is the symptom of a node that has booted with badDriverVersion.
 var brokenDriver = symptom("gpu-driver", gpu.DriverNotLoaded, "the kernel module %s is not loaded", "nvidia")
 
-func symptom(check, reason, format, subject string) fettlev1alpha1.HostCheck {
-	failure := fleet.Failure(check, reason, subject)
-	failure.Message = fmt.Sprintf(format, subject)
+func symptom(check, reason, format string, subjects ...string) fettlev1alpha1.HostCheck {
+	failure := fleet.Failure(check, reason, subjects...)
+	failure.Message = fmt.Sprintf(format, strings.Join(subjects, ", "))
 	return failure
 }
 

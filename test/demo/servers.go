@@ -10,6 +10,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/resource"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/client-go/rest"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
@@ -156,7 +157,11 @@ func (s *servers) cause(ctx context.Context, node, name string) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.faults[i] = append(s.faults[i], faults[at])
-	return s.fleet.SetCheck(ctx, i, faults[at].symptom)
+	symptom := faults[at].symptom
+	if age := faults[at].age; age > 0 {
+		symptom.Since = metav1.NewTime(time.Now().Add(-age))
+	}
+	return s.fleet.SetCheck(ctx, i, symptom)
 }
 
 // fix replaces the faulty parts of a node, and switches it off meanwhile if one of them needs that.

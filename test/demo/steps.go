@@ -111,6 +111,14 @@ func (c *cluster) nodeIs(name string, holds func(*corev1.Node) bool) wait.Condit
 	}
 }
 
+func (c *cluster) jobRunsOn(node string) wait.ConditionWithContextFunc {
+	return func(ctx context.Context) (bool, error) {
+		var pod corev1.Pod
+		err := c.client.Get(ctx, client.ObjectKeyFromObject(jobPod(node)), &pod)
+		return pod.Status.Phase == corev1.PodRunning, client.IgnoreNotFound(err)
+	}
+}
+
 func (c *cluster) repairIs(node string, holds func(fettlev1alpha1.MaintenanceStatus) bool) wait.ConditionWithContextFunc {
 	return func(ctx context.Context) (bool, error) {
 		var all fettlev1alpha1.MaintenanceList

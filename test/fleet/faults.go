@@ -44,7 +44,11 @@ func (a *agent) recordFaults() (published []fettlev1alpha1.HostCheck) {
 		state.Result = a.faults.Filter(engine, found.Result, now)
 		a.silenced[engine.Name] = found.Verdict != health.OK && state.Verdict == health.OK
 		if !a.down {
-			a.faults.Observe(engine, health.Observation{Result: state.Result}, now)
+			began := now
+			if engine.Reasons.Find(c.Reason).Class == fettlev1alpha1.ClassNeedsVisit { // so that a test can date its ticket back
+				began = c.Since.Time
+			}
+			a.faults.Observe(engine, health.Observation{Result: state.Result}, began)
 		}
 		state = a.faults.Apply(engine, state)
 		c.Class = state.Class

@@ -123,6 +123,7 @@ func (h *host) play(script string) {
 				delete(h.results, f.Check)
 			}
 		},
+		"overrule": func() { h.engine.Release(func(fettlev1alpha1.HostFault) bool { return true }, h.now) }, // the check still finds it
 		"unmount": func() {
 			r := h.results["node-storage"]
 			r.Remembered = true

@@ -4,6 +4,8 @@ import (
 	"testing"
 	"time"
 
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/decide/maintenance"
 )
@@ -64,22 +66,40 @@ func TestFirstStepOfANewRepair(t *testing.T) {
 	}
 }
 
-func TestRelapseInASpreadingIncidentRepeatsTheReboot(t *testing.T) {
+func TestRelapseIsExcusedOnlyForTheTrailOfOneWorkload(t *testing.T) {
 	for name, tc := range map[string]struct {
 		faulty int
 		reason string
-		want   int32
+		// first and second had the GPU, unless they are empty.
+		first, second string
+		want          int32
 	}{
-		"a fault until a reboot on four nodes":  {4, untilReboot, 0},
-		"a fault until a reboot on three nodes": {3, untilReboot, 1},
-		"a transient fault on four nodes":       {4, transient, 1},
+		"one Job on four nodes":           {4, untilReboot, "a", "a", 0},
+		"one Job on three nodes":          {3, untilReboot, "a", "a", 1},
+		"a transient fault on four nodes": {4, transient, "a", "a", 1},
+		"two Jobs":                        {4, untilReboot, "a", "b", 1},
+		"no Job the first time":           {4, untilReboot, "", "a", 1},
+		"no Job the second time":          {4, untilReboot, "a", "", 1},
 	} {
 		w := newSnapshot(t, 40, reboot)
+		report := &fettlev1alpha1.Host{}
+		w.hosts[0].report = report
+		hadGPU := func(job string, at time.Time) {
+			if job != "" {
+				report.Status.Workloads = append(report.Status.Workloads, fettlev1alpha1.FaultWorkload{
+					Workload: fettlev1alpha1.Workload{Kind: "Job", Name: job}, Check: "check-" + tc.reason, Start: metav1.NewTime(at),
+				})
+			}
+		}
+		hadGPU(tc.first, w.now)
 		w.breakHosts(tc.faulty, tc.reason)
 		w.createRepairs()
 		w.cure(0)
 		w.now = w.now.Add(time.Hour)
 		w.breakHosts(1, tc.reason)
+		w.createRepairs() // the workload is recorded after the fault
+		hadGPU(tc.second, w.now)
+		w.now = w.now.Add(workloadDelay)
 		w.createRepairs()
 		if m := w.repairOf(0); m.Finished() || m.Spec.Repair.FirstStep != tc.want {
 			t.Errorf("%s: got finished=%t and the first step %d, want a new repair from %d", name, m.Finished(), m.Spec.Repair.FirstStep, tc.want)

@@ -52,6 +52,8 @@ type memory struct {
 
 // host is a node, its agent and its share of a disruptive rollout.
 type host struct {
+	// report is nil unless a test needs workloads.
+	report *fettlev1alpha1.Host
 	node   *corev1.Node
 	checks []fettlev1alpha1.HostCheck
 	silent bool
@@ -111,7 +113,7 @@ func (w *world) breakHost(i int, reason string, curedBy fettlev1alpha1.StepActio
 }
 
 func (h *host) health() faults.Health {
-	return faults.Health{Node: h.node, Checks: h.checks, Reporting: !h.silent, Agent: &fettlev1alpha1.HostAgent{}}
+	return faults.Health{Node: h.node, Host: h.report, Checks: h.checks, Reporting: !h.silent, Agent: &fettlev1alpha1.HostAgent{}}
 }
 
 func (h *host) unavailable() bool { return h.node.Spec.Unschedulable || h.notReady() }

@@ -35,9 +35,9 @@ const (
 
 // Ticket is what a technician or a cloud provider needs to repair a node.
 type Ticket struct {
-	// ID is set for a listed node. It lasts until the fault is repaired.
-	ID   string `json:"id,omitempty"`
 	Node string `json:"node"`
+	// ID is set for a listed node. It lasts until the fault is repaired.
+	ID string `json:"id,omitempty"`
 	// RackName is where the node is, if its labels show that.
 	RackName string `json:"rackName,omitempty"`
 	// Serving is true if the node has only lost redundancy.

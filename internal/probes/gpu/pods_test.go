@@ -95,7 +95,7 @@ func TestListPods(t *testing.T) {
 	}
 }
 
-func TestListOfPodsIsCompleteIfEveryGPUIsKnown(t *testing.T) {
+func TestPodsComplete(t *testing.T) {
 	hardware := &fettlev1alpha1.HostHardware{GPUs: []fettlev1alpha1.DeviceGroup{{Devices: []fettlev1alpha1.HostDevice{{Address: "0000:1b:00.0", UUID: "GPU-0"}}}}}
 	for pod, want := range map[string]bool{
 		"whole nvidia.com/gpu GPU-0":                  true,

@@ -69,7 +69,7 @@ func (s sysfs) remove(path string) {
 func (s sysfs) expectRun(p probes.Probe, verdict health.Verdict, reason, message string) {
 	s.t.Helper()
 	got := p.Run(s.t.Context())
-	if got != (health.Result{Verdict: verdict, Reason: reason, Message: message, Subjects: got.Subjects, Hidden: got.Hidden}) {
+	if got != (health.Result{Verdict: verdict, Reason: reason, Message: message, Subjects: got.Subjects, Hidden: got.Hidden, NoVisit: strings.Contains(message, "snapshot")}) {
 		s.t.Errorf("got  %+v\nwant %s %s %s", got, verdict, reason, message)
 	}
 	if failed := verdict == health.Degraded || verdict == health.Fatal; verdict != health.Unknown && failed != (got.Subjects != "") {

@@ -341,6 +341,12 @@ FettleMaintenanceStuck:
       'fettle_maintenance_phase_age_seconds{phase="Draining",reason="NonInterruptPodsRunning"}': 7230+60x100
 
 FettleNodeUnhealthy:
+  - name: the ticket of a serving node mutes nothing
+    series:
+      'fettle_ticket{node="a",serving="true"}': 1x100
+      'fettle_condition_status{node="a",type="fettle.dev/Healthy",status="False"}': 0x29 1x70
+    firesAt: 40
+    labels: {node: a, type: fettle.dev/Healthy, status: "False"}
   - name: another node has a ticket
     series:
       'fettle_ticket{node="a"}': 1x100
@@ -469,6 +475,22 @@ FettleTicket:
     firesAt: 13
     endsAt: 20
     labels: {node: gpu, reason: XidFatal, ticket_group: incident}
+  - name: a serving node has a worse ticket for a while
+    series:
+      'fettle_ticket{node="gpu",ticket="a",serving="true"}': 1x19 stale _x7 1x11 stale
+      'fettle_ticket{node="gpu",ticket="b"}': _x20 1x7 stale
+      'fettle_series_omitted': 0x100
+    firesAt: 10
+    endsAt: 40
+    labels: {node: gpu, ticket: a, serving: "true"}
+  - name: a repaired ticket resolves although the node gets another
+    series:
+      'fettle_ticket{node="gpu",ticket="b"}': 1x19 stale
+      'fettle_ticket{node="gpu",ticket="a",serving="true"}': _x20 1x4 stale
+      'fettle_series_omitted': 0x100
+    firesAt: 10
+    endsAt: 20
+    labels: {node: gpu, ticket: b}
   - name: the node returns at once
     series: {'fettle_ticket{node="gpu"}': 1x2 stale, 'fettle_series_omitted': 0x100}
 FettleTicketsOmitted:

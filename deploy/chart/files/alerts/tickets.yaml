@@ -22,7 +22,7 @@ groups:
           summary: A node waits for a technician
           description: >-
             Node {{ $labels.node }} needs a person{{ with .Labels.rack }} with others of rack {{ . }}{{ end }}: {{ $labels.reason }}{{ with .Labels.part }} on {{ . }}{{ end }}.
-            {{- with .Labels.action }} Action: {{ . }}.{{ end }}{{ if .Labels.serving }} Its jobs keep running.{{ end }}{{ with .Labels.ticket }} Ticket {{ . }}.{{ end }}
+            {{ with .Labels.action }}Action: {{ . }}. {{ end }}{{ if .Labels.serving }}Its jobs keep running. {{ end }}Ticket {{ .Labels.ticket }}.
             Run: kubectl fettle ticket {{ $labels.node }}
           runbook_url: https://github.com/fettle-dev/fettle/blob/main/docs/operations/runbooks.md#fettleticket
       - alert: FettleTicketsOmitted
