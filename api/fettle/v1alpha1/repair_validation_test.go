@@ -81,6 +81,11 @@ func testMaintenanceSchema(t *testing.T, c client.Client) {
 		{"steps: [{restartUnits: {units: ['a b']}}]", "units[0]"},
 		{"steps: [{runPackage: {image: a, version: latest}}]", "runPackage.version"},
 		{"steps: [{external: {template: {apiVersion: v1, kind: Pod, name: a}}}]", "must end in Template"},
+		{"notBefore: '2036-01-02T10:00:00Z', evictAfter: '2036-01-02T11:00:00+01:00', expires: '2036-01-02T10:00:01Z'", ""},
+		{"notBefore: '2036-01-02T10:00:00Z', expires: '2036-01-02T10:30:00+01:00'", "can never start"},
+		{"notBefore: '2036-01-02T10:00:00Z', evictAfter: '2036-01-01T10:00:00Z'", "evictAfter must not be earlier"},
+		{"notBefore: Thursday", "spec.notBefore"},
+		{"evictAfter: '2036-01-02T10:00:00Z', repair: {policy: p, rule: r, when: [{check: c}]}", "a repair cannot have"},
 		{"urgency: Now", "spec.urgency"},
 		{"verify: {soak: 25h}", "soak must be from 0s to 24h"},
 	})
@@ -96,6 +101,8 @@ func testMaintenanceChanges(t *testing.T, c client.Client) {
 	}
 	for _, tc := range []schemaCase{
 		{"urgency: Urgent, reason: other, approved: true, drainConfig: {timeout: 1m}", ""},
+		{"notBefore: '2036-01-02T10:00:00Z', evictAfter: '2036-01-03T10:00:00Z'", ""},
+		{"notBefore: '2036-01-01T10:00:00Z', evictAfter: null", ""},
 		{"nodeName: gpu-18", "nodeName and steps cannot be changed"},
 		{"steps: [{reboot: {}}, {runPackage: {image: a, version: 1.0.0}}]", "nodeName and steps cannot be changed"},
 		{"verify: {package: {image: a, version: 1.0.0}}", "verify cannot be changed"},

@@ -141,11 +141,20 @@ spec:
                 - message: onTimeout requires timeout
                   rule: '!has(self.onTimeout) || self.onTimeout == ''Wait'' || has(self.timeout)
                     && duration(self.timeout) > duration(''0s'')'
+              evictAfter:
+                description: |-
+                  evictAfter is when the Maintenance stops waiting for protected pods. Until then it waits for them, even if it is Urgent. Afterwards
+                  it evicts them, even with whenIdle. Windows, freezes, the budget and PodDisruptionBudgets still apply.
+                format: date-time
+                maxItems: 0
+                minItems: 1
+                pattern: ^([1-8][0-9]{3}-[0-9]{2}-[0-9]{2}T([01][0-9]|2[0-3]):[0-5][0-9]:[0-5][0-9](\.[0-9]{1,9})?(Z|[+-]([01][0-9]|2[0-3]):[0-5][0-9])|9[0-9]{3}-[0-9]{2}-[0-9]{2}T([01][0-9]|2[0-3]):[0-5][0-9]:[0-5][0-9](\.[0-9]{1,9})?Z)$
+                type: string
               expires:
                 description: |-
                   expires is when the Maintenance is cancelled if it has not started. An example is "2036-12-23T00:00:00Z".
-                  Without it, a Maintenance may wait for 7 days, not counting freezes, pauses, halts, and a fleet that is Suspended or Blind.
-                  That limit ends once it has had a turn on a busy node.
+                  Without it, a Maintenance may wait for 7 days from its creation, notBefore or evictAfter, whichever is last. Freezes, pauses, halts,
+                  and a fleet that is Suspended or Blind do not count. That limit ends once it has had a turn on a busy node.
                 format: date-time
                 maxItems: 0
                 minItems: 1
@@ -156,10 +165,19 @@ spec:
                 maxLength: 253
                 pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
                 type: string
+              notBefore:
+                description: |-
+                  notBefore is the earliest start. Until then the Maintenance sets no condition, uses no budget and delays no other work, and a
+                  reboot of the node does not satisfy it. A later time returns the node to service, unless a step has begun.
+                format: date-time
+                maxItems: 0
+                minItems: 1
+                pattern: ^([1-8][0-9]{3}-[0-9]{2}-[0-9]{2}T([01][0-9]|2[0-3]):[0-5][0-9]:[0-5][0-9](\.[0-9]{1,9})?(Z|[+-]([01][0-9]|2[0-3]):[0-5][0-9])|9[0-9]{3}-[0-9]{2}-[0-9]{2}T([01][0-9]|2[0-3]):[0-5][0-9]:[0-5][0-9](\.[0-9]{1,9})?Z)$
+                type: string
               podNonInterruptLabels:
                 description: |-
                   podNonInterruptLabels selects protected pods, which must finish or leave before the node is drained. A Maintenance that is
-                  Planned or has whenIdle adds the selectors of the FleetPolicy, and the jobs that no selector names. {} protects no pod.
+                  Planned or has whenIdle or evictAfter adds the selectors of the FleetPolicy, and the jobs that no selector names. {} protects no pod.
                 properties:
                   matchExpressions:
                     description: matchExpressions is a list of label selector requirements.
@@ -838,7 +856,7 @@ spec:
               whenIdle:
                 description: |-
                   whenIdle keeps the Maintenance waiting, without a cordon and without using the budget, until the node has no protected pods.
-                  New pods can postpone it until it expires.
+                  New pods can postpone it until evictAfter, or until it expires.
                 type: boolean
             required:
             - nodeName
@@ -862,6 +880,16 @@ spec:
             - message: a release cannot be undone; create a new Maintenance
               rule: '!has(oldSelf.released) || !oldSelf.released || has(self.released)
                 && self.released'
+            - message: expires must be later than notBefore, or the Maintenance can
+                never start
+              rule: '!has(self.notBefore) || !has(self.expires) || self.expires >
+                self.notBefore'
+            - message: evictAfter must not be earlier than notBefore
+              rule: '!has(self.notBefore) || !has(self.evictAfter) || self.evictAfter
+                >= self.notBefore'
+            - message: a repair cannot have notBefore or evictAfter; request a reboot
+                or a hold with these dates
+              rule: '!has(self.repair) || !has(self.notBefore) && !has(self.evictAfter)'
           status:
             default:
               observedGeneration: -1
@@ -1225,7 +1253,8 @@ spec:
                 x-kubernetes-list-type: atomic
               bootID:
                 description: bootID is the node's boot ID when the controller first
-                  saw the request. Any later boot satisfies a requested reboot.
+                  saw the request, or at notBefore. Any later boot satisfies a requested
+                  reboot.
                 maxLength: 64
                 type: string
               changedParts:
