@@ -1,3 +1,3 @@
-// Package cli holds the command line behavior that both programs share: the -f flag, repeated flags, and the reaction to
-// Ctrl-C.
+// Package cli holds the command line behavior that the programs share: the -f flag, durations, repeated flags, and the
+// reaction to Ctrl-C.
 package cli

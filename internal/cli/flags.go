@@ -47,5 +47,5 @@ func ExplainFlagError(err error) error {
 	if !errors.As(err, &invalid) || invalid.GetFlag().Value.Type() != "duration" {
 		return err
 	}
-	return fmt.Errorf("flag --%s: %q is not a duration; use a number with a unit, such as 30s, 10m or 24h", invalid.GetFlag().Name, invalid.GetValue())
+	return fmt.Errorf("flag --%s: %q is not a duration; use a number with a unit, such as 30s, 10m, 24h or 3d", invalid.GetFlag().Name, invalid.GetValue())
 }

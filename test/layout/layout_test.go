@@ -151,3 +151,21 @@ func TestControllerSelectsNodesThroughNodeLabels(t *testing.T) {
 		}
 	}
 }
+
+// pflag's own durations reject days. Only the flags of another program's command line may use them.
+func TestDurationFlagsAcceptDays(t *testing.T) {
+	withoutDays := regexp.MustCompile(`(?i)(flags(\(\))?|set)\.Duration\w*\(`)
+	check := func(path string, _ fs.DirEntry, err error) error {
+		if err != nil || !strings.HasSuffix(path, ".go") || strings.HasSuffix(path, "_test.go") || strings.Contains(path, "/npd/") {
+			return err
+		}
+		source, err := os.ReadFile(path)
+		if found := withoutDays.Find(source); found != nil {
+			t.Errorf("%s has %s; use cli.DurationVar", path, found)
+		}
+		return err
+	}
+	if err := filepath.WalkDir("../../internal", check); err != nil {
+		t.Fatal(err)
+	}
+}

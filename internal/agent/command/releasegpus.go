@@ -9,6 +9,7 @@ import (
 
 	"github.com/fettle-dev/fettle/internal/agent/api"
 	"github.com/fettle-dev/fettle/internal/agent/config"
+	"github.com/fettle-dev/fettle/internal/cli"
 )
 
 func newReleaseGPUsCommand() *cobra.Command {
@@ -40,6 +41,6 @@ Exit status: 0 the agent has closed the GPUs; 2 the agent is unreachable or coul
 		},
 	}
 	cmd.Flags().StringVar(&socket, "socket", config.DefaultEndpoints().Socket, "path of the agent's socket (endpoints.socket)")
-	cmd.Flags().DurationVar(&span, "for", 10*time.Minute, "how long to keep the GPUs closed, at most 24h; 0s resumes the checks")
+	cli.DurationVar(cmd.Flags(), &span, "for", 10*time.Minute, "how long to keep the GPUs closed, at most 24h; 0s resumes the checks")
 	return cmd
 }

@@ -65,7 +65,7 @@ func TestPageOnGPUsShowsHowToReleaseThem(t *testing.T) {
 }
 
 func TestInvalidDurationFlagShowsAnExample(t *testing.T) {
-	for _, args := range [][]string{{"release-gpus", "--for", "1d"}, {"apply", "--timeout", "10"}} {
+	for _, args := range [][]string{{"release-gpus", "--for", "1x"}, {"apply", "--timeout", "10"}} {
 		if _, stderr, code := run(t, args...); code != 64 || !strings.Contains(stderr, args[1]) || !strings.Contains(stderr, "such as 30s") {
 			t.Errorf("%q: exit status %d, %s", args, code, stderr)
 		}

@@ -14,6 +14,7 @@ import (
 
 	"github.com/fettle-dev/fettle/internal/agent/api"
 	"github.com/fettle-dev/fettle/internal/agent/config"
+	"github.com/fettle-dev/fettle/internal/cli"
 	"github.com/fettle-dev/fettle/internal/packages/stages"
 )
 
@@ -34,7 +35,7 @@ func (r *request) addFlags(cmd *cobra.Command, what string) {
 	flags.StringVar(&r.socket, "socket", config.DefaultEndpoints().Socket, "path of the agent's socket (endpoints.socket)")
 	if what != "" {
 		flags.BoolVar(&r.wait, "wait", false, "show the progress until "+what)
-		flags.DurationVar(&r.timeout, "timeout", 0, "how long to wait, such as 10m; 0 means no limit")
+		cli.DurationVar(flags, &r.timeout, "timeout", 0, "how long to wait, such as 10m; 0 means no limit")
 	}
 }
 

@@ -439,3 +439,14 @@ func TestInvalidWorkDisabledDisablesWork(t *testing.T) {
 		}
 	}
 }
+
+func TestDurationFlagsAcceptDays(t *testing.T) {
+	flags := pflag.NewFlagSet("nodeagent", pflag.ContinueOnError)
+	config.AddFlags(flags)
+	if err := flags.Parse([]string{"--heartbeat-interval=2d"}); err != nil {
+		t.Fatal(err)
+	}
+	if got := flags.Lookup("heartbeat-interval").Value.String(); got != "48h0m0s" {
+		t.Errorf("got %s", got)
+	}
+}

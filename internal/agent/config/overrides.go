@@ -5,11 +5,13 @@ import (
 	"os"
 	"slices"
 	"strings"
+	"time"
 	"unicode"
 
 	"github.com/spf13/pflag"
 	"github.com/spf13/viper"
 
+	"github.com/fettle-dev/fettle/internal/cli"
 	"github.com/fettle-dev/fettle/internal/strictyaml"
 )
 
@@ -38,9 +40,17 @@ func AddFlags(flags *pflag.FlagSet, keys ...string) {
 // unparsedValue is a flag value that Load has not validated yet.
 type unparsedValue struct{ text, kind string }
 
-func (u *unparsedValue) String() string     { return u.text }
-func (u *unparsedValue) Set(s string) error { u.text = s; return nil }
-func (u *unparsedValue) Type() string       { return u.kind }
+func (u *unparsedValue) String() string { return u.text }
+func (u *unparsedValue) Type() string   { return u.kind }
+
+// Set converts days to hours, because the keys of the configuration have no such unit.
+func (u *unparsedValue) Set(s string) error {
+	u.text = s
+	if d, err := cli.ParseDuration(s); err == nil && u.kind == "duration" && d >= 24*time.Hour {
+		u.text = d.String()
+	}
+	return nil
+}
 
 // key is a configuration key and the name of its flag.
 type key struct {

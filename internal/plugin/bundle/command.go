@@ -15,6 +15,7 @@ import (
 	"github.com/spf13/cobra"
 	"k8s.io/apimachinery/pkg/api/resource"
 
+	"github.com/fettle-dev/fettle/internal/cli"
 	"github.com/fettle-dev/fettle/internal/plugin/fleet"
 	"github.com/fettle-dev/fettle/internal/plugin/operate"
 	"github.com/fettle-dev/fettle/internal/plugin/session"
@@ -58,7 +59,7 @@ Names, labels, addresses and serial numbers stay. Read the archive before you pu
 	cmd.Flags().StringVarP(&o.file, "file", "f", "", "File to create, or - for standard output (default: fettle-support-TIME.tar.gz)")
 	operate.NodeFlag(s, cmd, &o.nodes, "Put these nodes first")
 	cmd.Flags().Var(&o.maxSize, "max-size", "Limit of the content before compression")
-	cmd.Flags().DurationVar(&o.timeout, "timeout", 5*time.Minute, "How long to collect; the archive has what was read until then")
+	cli.DurationVar(cmd.Flags(), &o.timeout, "timeout", 5*time.Minute, "How long to collect; the archive has what was read until then")
 	return cmd
 }
 

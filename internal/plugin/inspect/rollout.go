@@ -9,6 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/fettle-dev/fettle/internal/cli"
 	"github.com/fettle-dev/fettle/internal/decide/status"
 	"github.com/fettle-dev/fettle/internal/plugin/fleet"
 	"github.com/fettle-dev/fettle/internal/plugin/session"
@@ -43,7 +44,7 @@ change. It then exits with 2 if the rollout cannot finish without a person, and 
 		},
 	}
 	cmd.Flags().BoolVarP(&watch, "watch", "w", false, "Follow the rollout until it is complete")
-	cmd.Flags().DurationVar(&timeout, "timeout", 0, "How long --watch follows; 0 means no limit")
+	cli.DurationVar(cmd.Flags(), &timeout, "timeout", 0, "How long --watch follows; 0 means no limit")
 	return cmd
 }
 

@@ -12,6 +12,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/fettle-dev/fettle/internal/cli"
 	"github.com/fettle-dev/fettle/internal/plugin/fleet"
 	"github.com/fettle-dev/fettle/internal/plugin/session"
 	"github.com/fettle-dev/fettle/internal/plugin/status"
@@ -47,7 +48,7 @@ interrupt it, unless you add --wait or --timeout.`,
 	}
 	cmd.Flags().BoolVar(&wait, "wait", false, "Wait until nothing needs a person")
 	cmd.Flags().BoolVarP(&watch, "watch", "w", false, "Show each change")
-	cmd.Flags().DurationVar(&timeout, "timeout", 5*time.Minute, "How long --wait waits and, if given, --watch runs; 0 means no limit")
+	cli.DurationVar(cmd.Flags(), &timeout, "timeout", 5*time.Minute, "How long --wait waits and, if given, --watch runs; 0 means no limit")
 	return cmd
 }
 

@@ -8,6 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/fettle-dev/fettle/internal/cli"
 	"github.com/fettle-dev/fettle/internal/plugin/fleet"
 	"github.com/fettle-dev/fettle/internal/plugin/session"
 	"github.com/fettle-dev/fettle/internal/version"
@@ -49,7 +50,7 @@ The controller's version is the tag of its image. A warning appears if the plugi
 	cmd.Flags().BoolVar(&clientOnly, "client-only", false, "Print only the plugin's version, without a cluster")
 	cmd.Flags().BoolVar(&clientOnly, "client", false, "Alias of --client-only")
 	cmd.Flags().Lookup("client").Hidden = true
-	cmd.Flags().DurationVar(&timeout, "timeout", 10*time.Second, "How long to wait for the cluster; 0 means no limit")
+	cli.DurationVar(cmd.Flags(), &timeout, "timeout", 10*time.Second, "How long to wait for the cluster; 0 means no limit")
 	return cmd
 }
 

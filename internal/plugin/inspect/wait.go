@@ -8,6 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/fettle-dev/fettle/internal/cli"
 	"github.com/fettle-dev/fettle/internal/plugin/fleet"
 	"github.com/fettle-dev/fettle/internal/plugin/session"
 	"github.com/fettle-dev/fettle/internal/plugin/why"
@@ -38,7 +39,7 @@ It exits with 2 if a rollout cannot finish without a person, and with 3 if the t
 			return runWait(cmd.Context(), s, waiters, timeout)
 		},
 	}
-	cmd.Flags().DurationVar(&timeout, "timeout", 30*time.Minute, "How long to wait; 0 means no limit")
+	cli.DurationVar(cmd.Flags(), &timeout, "timeout", 30*time.Minute, "How long to wait; 0 means no limit")
 	return cmd
 }
 

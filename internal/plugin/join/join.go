@@ -19,6 +19,7 @@ import (
 	"k8s.io/client-go/rest"
 	clientcmdv1 "k8s.io/client-go/tools/clientcmd/api/v1"
 
+	"github.com/fettle-dev/fettle/internal/cli"
 	"github.com/fettle-dev/fettle/internal/plugin/fleet"
 	"github.com/fettle-dev/fettle/internal/plugin/session"
 )
@@ -51,7 +52,7 @@ Save the output as /etc/fettle/kubeconfig on the host, with mode 0600. With --dr
 		},
 	}
 	cmd.Flags().StringVar(&o.server, "api-server", "", "URL at which the host reaches the API server (default: the one in your kubeconfig)")
-	cmd.Flags().DurationVar(&o.duration, "duration", 24*time.Hour, "Lifetime of the token; a host that is off for longer needs a new one")
+	cli.DurationVar(cmd.Flags(), &o.duration, "duration", 24*time.Hour, "Lifetime of the token; a host that is off for longer needs a new one")
 	return cmd
 }
 

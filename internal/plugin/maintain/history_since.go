@@ -6,7 +6,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/fettle-dev/fettle/internal/plugin/session"
+	"github.com/fettle-dev/fettle/internal/cli"
 )
 
 // since is the value of --since: a length of time, or a start. The zero value is no limit.
@@ -29,7 +29,8 @@ func (*since) Type() string { return "string" }
 
 // Set implements pflag.Value.
 func (s *since) Set(text string) error {
-	*s = since{text: text, ago: session.ParseDuration(text)}
+	ago, _ := cli.ParseDuration(text) // zero if the text is a time
+	*s = since{text: text, ago: ago}
 	for _, layout := range []string{time.RFC3339, time.DateOnly} {
 		if start, err := time.Parse(layout, text); err == nil {
 			s.start = start

@@ -13,6 +13,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/cli"
 	"github.com/fettle-dev/fettle/internal/plugin/operate"
 	"github.com/fettle-dev/fettle/internal/plugin/session"
 )
@@ -35,7 +36,7 @@ func (o *options) addFlags(cmd *cobra.Command, reason, until string) {
 	cmd.Flags().StringVarP(&o.labels, "selector", "l", "", "Label selector for the nodes")
 	cmd.Flags().StringVar(&o.reason, "reason", "", reason)
 	cmd.Flags().BoolVar(&o.wait, "wait", false, "Wait until "+until)
-	cmd.Flags().DurationVar(&o.timeout, "timeout", 0, "How long --wait waits; 0 means no limit")
+	cli.DurationVar(cmd.Flags(), &o.timeout, "timeout", 0, "How long --wait waits; 0 means no limit")
 }
 
 // parse validates the flags and stores the arguments. An empty selector is no selector, because it is usually a variable that is

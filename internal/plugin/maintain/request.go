@@ -12,6 +12,7 @@ import (
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/cli"
 	"github.com/fettle-dev/fettle/internal/decide/maintenance"
 	"github.com/fettle-dev/fettle/internal/plugin/fleet"
 	"github.com/fettle-dev/fettle/internal/plugin/operate"
@@ -93,8 +94,8 @@ func (v requestVerb) command(s *session.Session) *cobra.Command {
 	r.addFlags(cmd, "Why the work is needed (required)", v.goal.until)
 	cmd.Flags().BoolVar(&r.urgent, "urgent", false, "Do not wait for windows, freezes or protected pods; the budget and --when-idle still apply")
 	cmd.Flags().BoolVar(&r.whenIdle, "when-idle", false, "Leave each node in service until it has no protected pods")
-	cmd.Flags().DurationVar(&r.expires, "expires", 0, "Cancel the request if it has not started within this time (default 168h, not counting freezes and pauses)")
-	cmd.Flags().DurationVar(&r.drainTimeout, "drain-timeout", 0, "Cancel the request if the pods have not left within this time; 0 means no limit")
+	cli.DurationVar(cmd.Flags(), &r.expires, "expires", 0, "Cancel the request if it has not started within this time (default 168h, not counting freezes and pauses)")
+	cli.DurationVar(cmd.Flags(), &r.drainTimeout, "drain-timeout", 0, "Cancel the request if the pods have not left within this time; 0 means no limit")
 	return cmd
 }
 

@@ -14,6 +14,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/cli"
 	"github.com/fettle-dev/fettle/internal/plugin/session"
 )
 
@@ -36,7 +37,7 @@ type Submitter struct {
 // AddFlags registers --wait and --timeout.
 func (u *Submitter) AddFlags(flags *pflag.FlagSet) {
 	flags.BoolVar(&u.wait, "wait", false, "Wait until every node has received the request; the work itself continues after that")
-	flags.DurationVar(&u.timeout, "timeout", 0, "How long to wait (default: 30s for the controller's answer, and no limit with --wait)")
+	cli.DurationVar(flags, &u.timeout, "timeout", 0, "How long to wait (default: 30s for the controller's answer, and no limit with --wait)")
 }
 
 // Submit asks for confirmation, creates the Operations in order, and waits for the controller's answer. what completes the

@@ -13,6 +13,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/cli"
 	"github.com/fettle-dev/fettle/internal/decide/planner"
 	"github.com/fettle-dev/fettle/internal/decide/view"
 	"github.com/fettle-dev/fettle/internal/plugin/forecast"
@@ -68,7 +69,7 @@ If it is interrupted then, the NodeWright stays paused until you run the command
 		},
 	}
 	cmd.Flags().Int64Var(&number, "to-revision", 0, "The revision to restore (default: the last one with another spec)")
-	cmd.Flags().DurationVar(&r.timeout, "timeout", 2*time.Minute, "How long to wait for the controller to accept a change; 0 means no limit")
+	cli.DurationVar(cmd.Flags(), &r.timeout, "timeout", 2*time.Minute, "How long to wait for the controller to accept a change; 0 means no limit")
 	return cmd
 }
 

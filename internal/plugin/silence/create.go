@@ -28,7 +28,7 @@ type request struct {
 	selector string
 	all      bool
 	parts    filters
-	length   length
+	length   time.Duration
 	spec     fettlev1alpha1.SilenceSpec
 }
 
@@ -95,7 +95,7 @@ func (r *request) objects(o *fleet.Objects) (all []fettlev1alpha1.Silence, err e
 		return nil, session.Usagef("%v", err)
 	}
 	s := fettlev1alpha1.Silence{ObjectMeta: metav1.ObjectMeta{GenerateName: strings.ToLower(r.spec.Reason) + "-"}, Spec: r.spec}
-	s.Spec.Expires = metav1.NewTime(o.Now.Add(time.Duration(r.length)).UTC().Truncate(time.Second))
+	s.Spec.Expires = metav1.NewTime(o.Now.Add(r.length).UTC().Truncate(time.Second))
 	if len(r.nodes) == 0 {
 		if s.Spec.NodeSelector, err = parseSelector(r.selector); err != nil {
 			return nil, session.Usagef("-l %q is not a valid selector: %v", r.selector, err)

@@ -3,31 +3,7 @@ package silence
 import (
 	"errors"
 	"strings"
-	"time"
-
-	"github.com/prometheus/common/model"
-
-	"github.com/fettle-dev/fettle/internal/plugin/session"
 )
-
-// length is the value of --for.
-type length time.Duration
-
-// String implements pflag.Value.
-func (l *length) String() string { return model.Duration(*l).String() }
-
-// Type implements pflag.Value.
-func (*length) Type() string { return "string" }
-
-// Set implements pflag.Value.
-func (l *length) Set(text string) error {
-	d := session.ParseDuration(text)
-	if d < time.Second {
-		return errors.New("must be a duration such as 12h or 7d")
-	}
-	*l = length(d)
-	return nil
-}
 
 // filter is a flag that narrows a silence. An unset shell variable must not widen it.
 type filter string
