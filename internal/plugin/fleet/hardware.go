@@ -21,6 +21,7 @@ type HardwareComparison struct {
 	Differences []HardwareDifference `json:"differences"`
 	// NotCompared has the nodes that report no model, or are the only one of theirs.
 	NotCompared []string `json:"notCompared"`
+	Versions    Versions `json:"versions"`
 }
 
 // HardwareDifference is an unusual value of one property within a model.
@@ -66,7 +67,7 @@ func (g groupings) add(key, value, node string) {
 
 // CompareHardware compares the drivers, the firmware and the device counts of each model. It uses Nodes and Hosts.
 func (o *Objects) CompareHardware() HardwareComparison {
-	c := HardwareComparison{Differences: []HardwareDifference{}, NotCompared: []string{}}
+	c := HardwareComparison{Differences: []HardwareDifference{}, NotCompared: []string{}, Versions: o.Versions()}
 	hosts := Index(o.Hosts)
 	for model, nodes := range o.nodesByModel(hosts) {
 		if model == "" || len(nodes) == 1 {

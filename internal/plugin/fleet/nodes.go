@@ -103,6 +103,7 @@ func (o *Objects) SummarizeWithWork(node *corev1.Node, host *fettlev1alpha1.Host
 		n.Taints = append(n.Taints, t.ToString())
 	}
 	n.Silenced = describeSilenced(host)
+	n.Kernel, n.GPUDriver = versionsOf(node, host)
 	if host.Status.Agent != nil {
 		n.AgentVersion = host.Status.Agent.Version
 		n.AgentStarted = host.Status.Agent.StartedAt.Time

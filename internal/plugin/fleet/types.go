@@ -76,6 +76,9 @@ type Node struct {
 	// Work is the node's status over all NodeWrights. It is empty if none has worked on the node.
 	Work         nodewrightv1alpha1.Status `json:"work,omitempty"`
 	AgentVersion string                    `json:"agentVersion,omitempty"`
+	// Kernel and GPUDriver are the versions that the node runs.
+	Kernel    string `json:"kernel,omitempty"`
+	GPUDriver string `json:"gpuDriver,omitempty"`
 	// Downtime is absent unless work has planned that the node is down now, or recovers from that.
 	Downtime *Downtime `json:"downtime,omitempty"`
 	// SafeToSwitchOff is present during a quarantine.

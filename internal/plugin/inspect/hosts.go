@@ -24,8 +24,9 @@ The states are Quarantined, Unhealthy, Silent, NotReady, Failed, Tainted, Unknow
 Cordoned and Healthy. The column PODS shows whether a node takes new pods. With --by reason, nodes that share a cause
 share a line. In JSON and YAML, the state has the key "verdict", and Tainted has the value "Held".
 
---by hardware lists the nodes whose GPU driver, firmware or number of devices differs from most others with the same
-system model and GPU model. It only reports: a difference changes neither a node nor the exit code.
+--by hardware counts the nodes by kernel and by GPU driver; -o wide shows both for each node. It also lists the nodes
+whose GPU driver, firmware or number of devices differs from most others with the same system model and GPU model.
+It only reports: a difference changes neither a node nor the exit code.
 
 --by rack shows how many nodes of each rack take pods. With disruption.wholeRacks in the FleetPolicy, a rack is a value
 of its topologyKey. Otherwise it is an NVLink clique.`,
@@ -64,13 +65,13 @@ of its topologyKey. Otherwise it is an NVLink clique.`,
 			}
 			nodes := o.Summarize()
 			if by == "" {
-				return s.Print(map[string]any{"nodes": nodes}, func() { printNodes(s, nodes, o.Now) })
+				return s.Print(map[string]any{"nodes": nodes, "versions": o.Versions()}, func() { printNodes(s, nodes, o.Now) })
 			}
 			causes := fleet.GroupByReason(nodes)
 			return s.Print(map[string]any{"causes": causes}, func() { printCauses(s, causes, nodes, o.Now) })
 		},
 	}
-	cmd.Flags().StringVar(&by, "by", "", `Group the nodes that are not healthy ("reason"), that differ from others of their model ("hardware"), or all by "rack"`)
+	cmd.Flags().StringVar(&by, "by", "", `Group the nodes that are not healthy ("reason"), all by versions and by differences within a model ("hardware"), or all by "rack"`)
 	cmd.Flags().StringVarP(&selector, "selector", "l", "", "Label selector for the nodes")
 	_ = cmd.RegisterFlagCompletionFunc("by", cobra.FixedCompletions(groupings, cobra.ShellCompDirectiveNoFileComp)) // the flag exists
 	return cmd
@@ -83,7 +84,7 @@ func printNodes(s *session.Session, nodes []fleet.Node, now time.Time) {
 	}
 	headings := []string{"NODE", "STATE", "PODS", "REASON", "SOURCE", "SINCE"}
 	if s.Output == session.Wide {
-		headings = append(headings, "WORK", "AGENT", "TAINTS", "MESSAGE")
+		headings = append(headings, "WORK", "AGENT", "KERNEL", "GPU DRIVER", "TAINTS", "MESSAGE")
 	} else if anyIsRepaired(nodes) {
 		headings = append(headings, "REPAIRING")
 	}
@@ -101,7 +102,7 @@ func printNodes(s *session.Session, nodes []fleet.Node, now time.Time) {
 		}
 		row := []any{n.Name, n.Verdict.Label(), pods, reason, n.Source, fleet.Age(n.Since, now)}
 		if s.Output == session.Wide {
-			table.Add(append(row, n.Work, n.AgentVersion, strings.Join(n.Taints, ","), message)...)
+			table.Add(append(row, n.Work, n.AgentVersion, n.Kernel, n.GPUDriver, strings.Join(n.Taints, ","), message)...)
 		} else {
 			table.Add(append(row, n.Repairing)...)
 		}

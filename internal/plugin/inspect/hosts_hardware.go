@@ -23,6 +23,7 @@ func printHardware(s *session.Session, c fleet.HardwareComparison) {
 	if s.Output == session.Wide {
 		names = math.MaxInt
 	}
+	printVersions(s, c.Versions, names)
 	table := session.NewColumns("COUNT", "MODEL", "PROPERTY", "VALUE", "USUAL", "NODES")
 	for _, d := range c.Differences {
 		usual := "no majority"
@@ -42,5 +43,20 @@ func printHardware(s *session.Session, c fleet.HardwareComparison) {
 	}
 	if len(c.NotCompared) > 0 {
 		fmt.Fprintf(s.Out, "Not compared, because the model is unknown or no other node has it: %s\n", session.Some(c.NotCompared, names))
+	}
+}
+
+// printVersions prints a table and an empty line, unless no node reports a version.
+func printVersions(s *session.Session, all fleet.Versions, names int) {
+	table := session.NewColumns("COUNT", "SOFTWARE", "VERSION", "NODES")
+	for _, v := range all.Kernels {
+		table.Add(v.Count, "kernel", v.Version, session.Some(v.Nodes, names))
+	}
+	for _, v := range all.GPUDrivers {
+		table.Add(v.Count, "GPU driver", v.Version, session.Some(v.Nodes, names))
+	}
+	if len(all.Kernels)+len(all.GPUDrivers) > 0 {
+		s.PrintColumns(table)
+		fmt.Fprintln(s.Out)
 	}
 }

@@ -6,8 +6,10 @@ import (
 	"testing"
 	"time"
 
+	corev1 "k8s.io/api/core/v1"
 	"sigs.k8s.io/yaml"
 
+	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/plugin/fleet"
 	"github.com/fettle-dev/fettle/internal/plugin/session"
 	"github.com/fettle-dev/fettle/internal/plugin/status"
@@ -137,5 +139,27 @@ func TestStatusShowsWhatIsExpectedAndWaitsOnlyForAStart(t *testing.T) {
 	}
 	if got := awaited(status); len(got) != 1 || got[0].Subject != "controller" {
 		t.Errorf("--wait waits for %v", got)
+	}
+}
+
+func TestHostsShowsKernelsAndDrivers(t *testing.T) {
+	o := &fleet.Objects{Nodes: make([]corev1.Node, 16), Hosts: make([]fettlev1alpha1.Host, 16)}
+	for i := range o.Nodes {
+		o.Nodes[i].Name = fmt.Sprintf("gpu-%02d", i)
+		o.Nodes[i].Status.NodeInfo.KernelVersion = "6.8.0-50"
+		o.Hosts[i].Name = o.Nodes[i].Name
+		o.Hosts[i].Status.Hardware = &fettlev1alpha1.HostHardware{GPUDriver: "580.1"}
+	}
+	o.Nodes[7].Status.NodeInfo.KernelVersion = "6.8.0-31"
+	o.Hosts[15].Status.Hardware = nil
+	s, out := newSession()
+	printHardware(s, o.CompareHardware())
+	s.Output = session.Wide
+	printNodes(s, o.Summarize(), o.Now)
+	got := strings.Join(strings.Fields(out.String()), " ")
+	for _, want := range []string{"15 kernel 6.8.0-50 gpu-00", "1 kernel 6.8.0-31 gpu-07 15 GPU driver 580.1", "KERNEL GPU DRIVER", "6.8.0-31 580.1"} {
+		if !strings.Contains(got, want) {
+			t.Errorf("no %q in:\n%s", want, out)
+		}
 	}
 }
