@@ -59,3 +59,39 @@ func TestWindowsGroupTheNodes(t *testing.T) {
 		t.Errorf("got %s", got)
 	}
 }
+
+func TestStatusNamesExpiredRequests(t *testing.T) {
+	type texts = []string
+	const rebooted = `nodes: [{status: {nodeInfo: {bootID: second}}}]`
+	later := func(reason string) string {
+		return `maintenances: [{}, {metadata: {name: later, creationTimestamp: "2026-01-01T11:59:00Z"}, spec: {nodeName: a, reason: ` + reason + `, steps: [{reboot: {}}]}}]`
+	}
+	const onTwoNodes = `{nodes: [{}, {metadata: {name: b, uid: b}}], maintenances: [{}, {spec: {nodeName: b, reason: firmware, steps: [{reboot: {}}]},
+  status: {nodeUID: b, reason: Expired, endTime: "2026-01-01T11:58:00Z"}}]}`
+	const listed = `the reboot for "firmware" expired without running on a`
+	for name, test := range map[string]struct {
+		changes texts
+		want    string
+	}{
+		"expired":               {nil, listed},
+		"on two nodes":          {texts{onTwoNodes}, listed + ", b"},
+		"rebooted since":        {texts{rebooted}, ""},
+		"a hold, then a reboot": {texts{fleettest.AsHold, rebooted}, `the hold for "firmware" expired without running on a`},
+		"repeated":              {texts{later("firmware")}, ""},
+		"another request":       {texts{later("kernel")}, listed},
+		"a week ago":            {texts{`maintenances: [{status: {endTime: "2025-12-25T12:00:00Z"}}]`}, ""},
+		"a new Node":            {texts{fleettest.NewNode}, ""},
+		"a repair":              {texts{fleettest.AsRepair}, ""},
+		"cancelled":             {texts{`maintenances: [{status: {reason: Requested}}]`}, ""},
+	} {
+		got := ""
+		for _, p := range Of(fleettest.Cluster(t, append(texts{fleettest.Requested, fleettest.ExpiredRequest}, test.changes...)...), fleettest.Hints).Problems {
+			if p.Reason == "Expired" {
+				got += p.Message
+			}
+		}
+		if got != test.want {
+			t.Errorf("%s: got %q, want %q", name, got, test.want)
+		}
+	}
+}

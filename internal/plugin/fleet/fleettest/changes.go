@@ -113,6 +113,10 @@ const (
 	Frozen    = `policy: {spec: {freezes: [{name: f, from: "2026-01-01T00:00:00Z", until: "2026-01-02T00:00:00Z"}]}}`
 )
 
+// ExpiredRequest is a change of Requested in which it has expired, and the node has not rebooted since.
+const ExpiredRequest = `{nodes: [{status: {nodeInfo: {bootID: first}}}], maintenances: [{status: {phase: Cancelled, reason: Expired, bootID: first,
+  endTime: "2026-01-01T11:58:00Z", message: "expired before it could start: waiting for protected pods to finish: ns/job"}}]}`
+
 // WaitsWith returns a change in which the Maintenance waits.
 func WaitsWith(phase, reason, message string) string {
 	return fmt.Sprintf(`maintenances: [{status: {phase: %s, waitingFor: {reason: %s, message: %q}}}]`, phase, reason, message)
