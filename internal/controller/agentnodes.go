@@ -1,11 +1,15 @@
 package controller
 
 import (
+	"slices"
+	"time"
+
 	toolscache "k8s.io/client-go/tools/cache"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/controller/liveness/publish"
 	"github.com/fettle-dev/fettle/internal/controller/nodestore"
+	"github.com/fettle-dev/fettle/internal/decide/maintenance"
 	"github.com/fettle-dev/fettle/internal/decide/ticket"
 )
 
@@ -19,7 +23,8 @@ type agentNodes struct {
 // isSetAside reports whether a node is known to have been taken out of service on purpose.
 func (a agentNodes) isSetAside(name string) bool {
 	node := nodestore.Get(a.store, name)
-	return node != nil && ticket.IsSetAside(node, a.maintenances(name)) && a.hasSynced()
+	isScheduled := func(m *fettlev1alpha1.Maintenance) bool { return maintenance.IsScheduled(m, time.Now()) }
+	return node != nil && ticket.IsSetAside(node, slices.DeleteFunc(slices.Clone(a.maintenances(name)), isScheduled)) && a.hasSynced()
 }
 
 // hasAgentConditions reports whether a node may have conditions that would change if its agent became silent.

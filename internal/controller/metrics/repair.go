@@ -71,7 +71,7 @@ func (m *Metrics) ObserveMaintenance(was, is *fettlev1alpha1.Maintenance) {
 	}
 	m.maintenancesFinished.WithLabelValues(origin, string(is.Status.Phase)).Inc()
 	if is.Status.Phase == fettlev1alpha1.MaintenanceSucceeded {
-		m.maintenanceDuration.WithLabelValues(origin).Observe(max(is.Status.EndTime.Sub(is.CreationTimestamp.Time), 0).Seconds())
+		m.maintenanceDuration.WithLabelValues(origin).Observe(max(is.Status.EndTime.Sub(maintenance.DueTime(is)), 0).Seconds())
 	}
 }
 
@@ -102,7 +102,7 @@ var repairTable = []*metric{
 	{name: "fettle_halted_requests", kind: gauge, help: "Number of planned requests that wait because those with the same reason have harmed too many nodes.", read: readHaltedRequests},
 	{name: "fettle_maintenances", kind: gauge, labels: []string{"phase"}, help: "Number of Maintenances that have not finished or keep a node in quarantine, by phase: " + listed(openPhases) + ".", read: readMaintenancePhases},
 	{name: "fettle_maintenances_waiting", kind: gauge, labels: []string{"reason"}, help: "Number of Maintenances that wait, by the reason in status.waitingFor: " + waitReasons() + ", and the other reasons of drains and agents.", read: readMaintenanceWaits},
-	{name: "fettle_maintenance_phase_age_seconds", kind: gauge, labels: []string{"phase", "reason"}, help: "Longest time that a Maintenance has been in its phase (" + listed(openPhases) + "), by the reason for which it waits now. The reason is empty, or one of " + waitReasons() + ", and the other reasons of drains and agents. A repair with finishJobs has FinishingJobs in place of NonInterruptPodsRunning.", read: readMaintenanceAges},
+	{name: "fettle_maintenance_phase_age_seconds", kind: gauge, labels: []string{"phase", "reason"}, help: "Longest time that a Maintenance has been in its phase (" + listed(openPhases) + "), by the reason for which it waits now. A wait for notBefore, or for jobs until evictAfter, does not count. The reason is empty, or one of " + waitReasons() + ", and the other reasons of drains and agents. A repair with finishJobs has FinishingJobs in place of NonInterruptPodsRunning.", read: readMaintenanceAges},
 	{name: "fettle_urgent_repair_wait_seconds", kind: gauge, labels: []string{"reason"}, help: "Longest time that an urgent repair without finishJobs has waited for its next step, including the drain, by the reason in status.waitingFor, such as MaxActive or SharedCause.", read: readUrgentWaits},
 	maintenancesFinished,
 	maintenanceSteps,
@@ -181,11 +181,24 @@ func readMaintenanceAges(v clusterState, put emit) {
 		if maintenance.FinishesJobs(m) && key[1] == planner.NonInterruptPodsRunning {
 			key[1] = "FinishingJobs" // may take days, so alerts treat it differently
 		}
-		ages[key] = max(ages[key], v.now.Sub(phaseStart(m)))
+		ages[key] = max(ages[key], phaseAge(m, v.now))
 	}
 	for key, age := range ages {
 		put(age.Seconds(), key[:]...)
 	}
+}
+
+// phaseAge returns how long a Maintenance has been in its phase, without the time for which its dates let it wait.
+func phaseAge(m *fettlev1alpha1.Maintenance, now time.Time) time.Duration {
+	age := now.Sub(phaseStart(m))
+	if m.Finished() || maintenance.Acted(m) {
+		return age
+	}
+	waitedForJobs := maintenance.AwaitsProtectedPods(m) || maintenance.IsEvictionDue(m, now)
+	if m.Spec.EvictAfter != nil && waitedForJobs {
+		age = min(age, now.Sub(m.Spec.EvictAfter.Time))
+	}
+	return min(age, now.Sub(maintenance.DueTime(m)))
 }
 
 func readUrgentWaits(v clusterState, put emit) {

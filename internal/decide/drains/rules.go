@@ -56,7 +56,7 @@ func (r Rules) withUnnamed(wanted bool) Rules {
 // OfMaintenance returns the rules for the drain of a Maintenance.
 func OfMaintenance(fleet *eviction.JobSelector, m *fettlev1alpha1.Maintenance, in *maintenance.Input, namespace string) Rules {
 	keepsJobs := in.Permit.KeepsJobs != planner.Wait{}
-	rules := RulesFor(fleet, m, keepsJobs).sparing(fleet, m, repair.ReachOf(m, in.Health, in.Now))
+	rules := RulesAt(fleet, m, keepsJobs, in.Now).sparing(fleet, m, repair.ReachOf(m, in.Health, in.Now))
 	if keepsJobs && EvictsAllJobs(m) {
 		rules.limit = keptForNow
 	}

@@ -17,6 +17,10 @@ func (v *view) awaitAdmission() bool {
 	s := &v.m.Status
 	s.NodeUID = v.Health.Node.UID
 	s.BootID = cmp.Or(s.BootID, bootID(v.Health))
+	scheduled := IsScheduled(v.m, v.Now)
+	if scheduled { // an earlier boot may lack the update for which the user waits
+		s.BootID = ""
+	}
 	if s.Trigger == nil {
 		v.recordTrigger()
 	}
@@ -25,12 +29,12 @@ func (v *view) awaitAdmission() bool {
 		return true
 	}
 	expires := expiry(v.m)
-	wait := cmp.Or(v.Stop, v.FleetWait(), Precondition(v.m, v.Health), v.Wait)
+	wait := cmp.Or(ScheduleWait(v.m, v.Now), v.Stop, v.FleetWait(), Precondition(v.m, v.Health), v.Wait)
 	mustWait := wait != planner.Wait{}
 	switch {
 	case v.Granted && !mustWait:
 		return v.start()
-	case v.Evaluated && mustWait:
+	case v.Evaluated && mustWait, scheduled: // no pass evaluates a scheduled request
 		v.waitForAdmission(wait, expires)
 	case v.Maintenance.Status.StartTime == nil: // the next pass decides, so a write now would be wasted
 		*s = *v.Maintenance.Status.DeepCopy()
@@ -62,8 +66,11 @@ func (v *view) endBeforeAdmission() bool {
 
 func (v *view) waitForAdmission(wait planner.Wait, expires time.Time) {
 	message := wait.Message()
-	if wait.Reason == planner.NonInterruptPodsRunning && v.Evicter != nil {
+	switch awaitsJobs := wait.Reason == planner.NonInterruptPodsRunning; {
+	case awaitsJobs && v.Evicter != nil:
 		message = "the node is broken, so the repair " + v.Evicter.Name + " evicts its jobs"
+	case v.m.Spec.EvictAfter != nil && !IsEvictionDue(v.m, v.Now):
+		message += "; " + DescribeEviction(v.m)
 	}
 	if wait.Reason == planner.WindowClosed && !isRepair(v.m) { // it can expire before the window opens
 		message += describeExpiry(expires)

@@ -64,7 +64,7 @@ func (v *view) stopBeforeAction() planner.Wait {
 	if Acted(v.m) && v.stoppedBy(planner.WindowClosed, planner.Storm) { // started work runs to its end
 		return v.Pause
 	}
-	return cmp.Or(v.Stop, v.Pause)
+	return cmp.Or(ScheduleWait(v.m, v.Now), v.Stop, v.Pause)
 }
 
 // losesAdmission reports whether a Maintenance that has done nothing yet must wait for another admission.

@@ -35,13 +35,13 @@ func isRequestedReboot(m *fettlev1alpha1.Maintenance) bool {
 }
 
 // EnclosingHold returns the name of the hold in a node's history during which m may run, or "". That is only a reboot that was
-// requested after the hold. A repair or an older request would surprise the person who works on the node.
+// requested after the hold was due. A repair or an older request would surprise the person who works on the node.
 func EnclosingHold(m *fettlev1alpha1.Maintenance, history []*fettlev1alpha1.Maintenance) string {
 	if m.Finished() || !isRequestedReboot(m) {
 		return ""
 	}
 	at := slices.IndexFunc(history, IsOnHold)
-	if at < 0 || m.CreationTimestamp.Before(&history[at].CreationTimestamp) {
+	if at < 0 || m.CreationTimestamp.Time.Before(DueTime(history[at])) {
 		return ""
 	}
 	return history[at].Name

@@ -23,9 +23,9 @@ func FinishesJobs(m *fettlev1alpha1.Maintenance) bool {
 	return isRepair(m) && m.Spec.Repair.FinishJobs
 }
 
-// RankOf returns the rank of a Maintenance.
+// RankOf returns the rank of a Maintenance until spec.evictAfter.
 func RankOf(m *fettlev1alpha1.Maintenance) planner.Rank {
-	return planner.RankOf(IsUrgent(m), FinishesJobs(m) || m.Spec.WhenIdle)
+	return planner.RankOf(IsUrgent(m), FinishesJobs(m) || m.Spec.WhenIdle || m.Spec.EvictAfter != nil)
 }
 
 // KindOf returns the kind of work that a Maintenance is for the planner's guards.

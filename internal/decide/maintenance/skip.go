@@ -39,7 +39,7 @@ func WasSkipped(s *fettlev1alpha1.MaintenanceStatus) bool {
 
 // SkipReason returns why a bulk request must end before it runs anything on its node, or the zero Wait.
 func SkipReason(m *fettlev1alpha1.Maintenance, node *corev1.Node, history []*fettlev1alpha1.Maintenance, now time.Time) planner.Wait {
-	if !m.Spec.Bulk || Acted(m) {
+	if !m.Spec.Bulk || Acted(m) || IsScheduled(m, now) {
 		return planner.Wait{}
 	}
 	changesHost := func(s fettlev1alpha1.MaintenanceStep) bool { return s.Hold == nil && s.Quarantine == nil }

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/decide/maintenance"
 	"github.com/fettle-dev/fettle/internal/decide/planner"
 )
 
@@ -54,6 +55,6 @@ func (g objectGate) closedFor(m *fettlev1alpha1.Maintenance) string {
 	if len(g.unready) == 0 {
 		return ""
 	}
-	closing := g.unready.Closing(func(name string) bool { return g.blocksAll || !m.CreationTimestamp.After(g.blocksUpTo[name]) })
+	closing := g.unready.Closing(func(name string) bool { return g.blocksAll || !maintenance.DueTime(m).After(g.blocksUpTo[name]) })
 	return planner.GateOf(&planner.Compartment{}, nil, closing)
 }

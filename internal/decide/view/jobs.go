@@ -157,7 +157,7 @@ func (c *Cluster) orderRequests(f *planner.Fleet, state repair.Fleet, requests [
 			jobs = sound
 			mustEnd = true
 		}
-		r.WhenIdle = m.Spec.WhenIdle
+		r.WhenIdle = maintenance.AwaitsIdleNode(m, c.Now)
 		busy := c.isBusy(jobs, m.Spec.NodeName)
 		if at, passes := maintenance.PassesStuckPodsAt(m, state.Nodes[r.Node].Health, jobs.GraceEnds[m.Spec.NodeName]); passes && !c.before(at) {
 			continue
@@ -222,15 +222,15 @@ func (c *Cluster) jobsBefore(request *repair.Request, r *planner.Request) (_ dra
 	m := request.Maintenance
 	drainsFirst := maintenance.StartsWithDrain(m)
 	keeps := request.Permit.KeepsJobs.Reason
-	switch rules := drains.RulesFor(c.Snapshot.Protected, m, keeps != ""); {
-	case m.Spec.WhenIdle:
+	switch rules := drains.RulesAt(c.Snapshot.Protected, m, keeps != "", c.Now); {
+	case maintenance.AwaitsIdleNode(m, c.Now):
 		return rules, true
 	case r.OnlyQuarantines, !drainsFirst && keeps == planner.TooManyOutOfService:
 	case keeps != "", r.Kind == planner.UrgentRepair && drainsFirst && rules.Protects():
 		return rules, true
 	case request.IdleFirst:
 		return drains.RulesFor(c.Snapshot.Protected, m, true), false
-	case !r.Kind.Urgent() && drainsFirst:
+	case !r.Kind.Urgent() && drainsFirst, m.Spec.EvictAfter != nil && drainsFirst:
 		return rules, false
 	}
 	return drains.Rules{}, false

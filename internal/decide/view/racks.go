@@ -98,7 +98,7 @@ func (c *Cluster) groupRequests(f *planner.Fleet, state repair.Fleet, requests [
 			busyNode[key] = max(busyNode[key], n.Name)
 		}
 		if r.Active && !m.Finished() && !maintenance.IsDrained(m) && !maintenance.Acted(m) {
-			jobs := jobsOf(drains.RulesFor(c.Snapshot.Protected, m, false))
+			jobs := jobsOf(drains.RulesAt(c.Snapshot.Protected, m, false, c.Now))
 			r.HasJobs = c.isBusy(jobs, n.Name) || jobs.Unknown && !jobs.Overdue
 		}
 	}

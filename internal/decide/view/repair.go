@@ -87,12 +87,22 @@ func (c *Cluster) repairFleet(with *planner.Fleet, in Maintenances) repair.Fleet
 		n.Stalled = abandoned || !n.Reporting && !rebooting
 		n.InRollout = inRollout && !n.Stalled && !with.Nodes[i].Parking.Yields
 		for _, m := range in.History[node.Name] {
+			c.wakeAtDates(m)
 			if in.Granted[m.Name] || !m.Quarantines() && !maintenance.WaitsClosed(m) && node.Annotations[fettlev1alpha1.MaintenanceAnnotation] == m.Name {
 				f.Occupying[m.Name] = true
 			}
 		}
 	}
 	return f
+}
+
+// wakeAtDates makes the dates of a request due, because no event marks them.
+func (c *Cluster) wakeAtDates(m *fettlev1alpha1.Maintenance) {
+	for _, date := range []*metav1.Time{m.Spec.NotBefore, m.Spec.EvictAfter} {
+		if date != nil && !m.Finished() {
+			c.before(date.Time)
+		}
+	}
 }
 
 // before reports whether t is in the future, and then makes it due.

@@ -65,6 +65,9 @@ type Maintenance struct {
 	PartChanges string `json:"-"`
 
 	Created time.Time `json:"created,omitzero"`
+	// NotBefore and EvictAfter are as in the spec.
+	NotBefore  time.Time `json:"notBefore,omitzero"`
+	EvictAfter time.Time `json:"evictAfter,omitzero"`
 	// Closed is when a repair that had to wait cordoned its node.
 	Closed   time.Time `json:"closed,omitzero"`
 	Started  time.Time `json:"started,omitzero"`
@@ -85,6 +88,7 @@ func SummarizeMaintenance(m *fettlev1alpha1.Maintenance) Maintenance {
 		Created: m.CreationTimestamp.Time, Started: TimeOf(s.StartTime), Ended: TimeOf(s.EndTime), Released: TimeOf(s.ReleaseTime),
 		RequestedBy: requester(m), ReleasedBy: releaser(m), Fault: maintenance.FaultOf(m), Recheck: s.Recheck, Closed: TimeOf(s.CloseTime),
 		FailedReleases: s.FailedReleases, ChangedParts: s.ChangedParts, ReleaseReason: s.ReleaseReason, EvictedPods: s.EvictedPods,
+		NotBefore: TimeOf(m.Spec.NotBefore), EvictAfter: TimeOf(m.Spec.EvictAfter),
 	}
 	if r := m.Spec.Repair; r != nil {
 		out.Policy, out.Rule = r.Policy, r.Rule

@@ -37,12 +37,14 @@ func (o *Objects) LongWaits() map[string]LongWait {
 		m := &o.Maintenances[i]
 		_, isPlanned := planned[m.Spec.NodeName]
 		waits := maintenance.AwaitsProtectedPods(m) || isPlanned && !m.Finished() || m.Quarantines() && hasPodsLeft(m) && m.Status.WaitingFor == nil
-		if _, known := all[m.Spec.NodeName]; !known && waits && drains.WaitsForUnnamedJobs(m) && o.Now.Sub(m.CreationTimestamp.Time) >= ticket.LongWait {
-			all[m.Spec.NodeName] = LongWait{m.CreationTimestamp.Time, m}
+		since := maintenance.DueTime(m)
+		isLong := m.Spec.EvictAfter == nil && o.Now.Sub(since) >= ticket.LongWait
+		if _, known := all[m.Spec.NodeName]; !known && waits && isLong && drains.WaitsForUnnamedJobs(m) {
+			all[m.Spec.NodeName] = LongWait{since, m}
 		}
 	}
 	for node, since := range planned {
-		isOpen := func(m *fettlev1alpha1.Maintenance) bool { return !m.Finished() }
+		isOpen := func(m *fettlev1alpha1.Maintenance) bool { return !m.Finished() && !maintenance.IsScheduled(m, o.Now) }
 		if _, known := all[node]; !known && o.JobSelector().NamesJobs() && !slices.ContainsFunc(o.HistoryOf(node), isOpen) {
 			all[node] = LongWait{Since: since}
 		}

@@ -47,6 +47,9 @@ func (e *nodeExplainer) explainMaintenances() {
 			e.offer(rankOptional, "If the work is not wanted, cancel it", e.hints.Plugin("cancel", "maintenance/"+m.Name))
 		}
 	}
+	for _, m := range fleet.ExpiredRequests(e.node, e.history, e.Now) {
+		e.explainExpiry(m)
+	}
 	if !explained && e.summary.Verdict == fleet.Quarantined { // the user may not read Maintenances
 		e.link("maintenance", e.summary.Maintenance, "", "Quarantined%s%s", e.since(e.summary.Since), fleet.Detail(e.summary.Message))
 		e.actRelease()
@@ -57,6 +60,16 @@ func (e *nodeExplainer) explainMaintenances() {
 	if slices.ContainsFunc(e.history, (*fettlev1alpha1.Maintenance).Finished) && !e.summary.InService() {
 		e.offer(rankOptional, "See the node's repairs and reboots", e.hints.Plugin("history", e.node.Name))
 	}
+}
+
+// explainExpiry explains a request that has expired without running.
+func (e *nodeExplainer) explainExpiry(m *fettlev1alpha1.Maintenance) {
+	action := fleet.Steps(&m.Spec)[0]
+	e.link("request", m.Name, maintenance.Expired, "the %s for %q has not run; %s ago it %s", action, m.Spec.Reason, fleet.Age(m.Status.EndTime.Time, e.Now), reasons.WithoutCommands(m.Status.Message))
+	if action == fettlev1alpha1.StepReboot || action == fettlev1alpha1.StepHold {
+		e.offer(rankResume, "If the work is still needed, request it again; --evict-after limits its wait for jobs", e.hints.Plugin(string(action), e.node.Name, "--reason="+m.Spec.Reason))
+	}
+	e.offer(rankFallback, "If the work is no longer needed, delete the request", e.hints.Kubectl("delete", "maintenance", m.Name))
 }
 
 // actPassJobs adds the ways past the protected pods that a Maintenance waits for.
@@ -75,7 +88,11 @@ func (e *nodeExplainer) actPassJobs(m *fettlev1alpha1.Maintenance) {
 		e.act("Wait for the jobs to finish; the drain then continues", e.podsCommand())
 		return
 	}
-	e.act("Wait for the protected pods, or stop their jobs", e.podsCommand())
+	if at := m.Spec.EvictAfter; at != nil {
+		e.act("Let the jobs finish or save their work before "+fleet.Timestamp(at.Time), e.podsCommand())
+	} else {
+		e.act("Wait for the protected pods, or stop their jobs", e.podsCommand())
+	}
 	if maintenance.FinishesJobs(m) {
 		e.act("The rule has finishJobs, so the repair waits without a time limit and evicts no sound job", "")
 		if m.Spec.PodNonInterruptLabels == nil && e.JobSelector() == nil {
@@ -159,6 +176,8 @@ func (e *nodeExplainer) explainMaintenanceWait(m *fleet.Maintenance) {
 		e.actOnBudget()
 	case planner.MaxActive, planner.MaxPerHour:
 		e.act("The work starts by itself when its turn comes. See what counts against the limit", e.hints.Plugin("repairs", "list"))
+	case planner.Scheduled:
+		e.act("The request starts by itself. To move it, repeat its command with another --not-before", "")
 	case planner.WindowClosed:
 		if m.Policy == "" {
 			e.act("If it cannot wait for the window, make it urgent", e.hints.Kubectl("patch", "maintenance", m.Name, "--type=merge", "-p", `{"spec":{"urgency":"Urgent"}}`))

@@ -74,13 +74,17 @@ func (r *nodeReconciler) reportAwaited(pods []corev1.Pod, remaining []eviction.R
 		}
 		event := podEvent(pod, corev1.EventTypeNormal, maintenance.EventPodAwaited, "Wait", note)
 		event.OnceFor += cause
+		if remaining[at].Fate == eviction.MayBeEvicted { // the message has a time, which can change
+			event.OnceFor += remaining[at].Message
+		}
 		r.o.Events.Add(event)
 	}
 }
 
 // reportJobsBeforeAdmission is reportAwaited for a Maintenance that has no drain yet. Call it when its status has changed.
 func (r *nodeReconciler) reportJobsBeforeAdmission(ctx context.Context, in maintenance.Input, m *fettlev1alpha1.Maintenance) {
-	if !maintenance.AwaitsJobsUnadmitted(m, in.Permit) {
+	announcesEviction := m.Spec.EvictAfter != nil && m.Status.Phase == fettlev1alpha1.MaintenanceWaiting
+	if !announcesEviction && !maintenance.AwaitsJobsUnadmitted(m, in.Permit) {
 		return
 	}
 	pods, err := r.executor.drainer.Pods(ctx, m.Spec.NodeName)
