@@ -12,6 +12,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/decide/view"
 	"github.com/fettle-dev/fettle/internal/plugin/fleet"
 	"github.com/fettle-dev/fettle/internal/plugin/session"
+	"github.com/fettle-dev/fettle/internal/text"
 )
 
 // maxBusyNodes is the number of nodes whose protected pods a command names.
@@ -45,17 +46,19 @@ func (r *request) announceJobs(ctx context.Context, s *session.Session, c client
 	if len(busy) > 0 {
 		s.Warnf("on %s, %s", fleet.Count(len(busy), "busy node"), r.effectOnJobs())
 	}
-	if len(busy) > 0 && (r.whenIdle || !r.urgent) { // repeating a selector would also reach the nodes that have finished
+	waitsWithoutLimit := r.evictAfter.IsZero() && (r.whenIdle || !r.urgent)
+	if len(busy) > 0 && waitsWithoutLimit {
 		s.Warnf("to evict them on a node that still waits, run: %s", s.Hints().Plugin(string(r.step.Action()), busy[0], "--reason="+r.reason, "--urgent"))
 	}
 }
 
 func (r *request) effectOnJobs() string {
+	until := text.Prefixed(" until ", r.evictAfter.String())
 	switch {
 	case r.whenIdle:
-		return "the request waits for the protected pods without a cordon"
-	case r.urgent:
+		return "the request waits for the protected pods without a cordon" + until
+	case r.urgent && until == "":
 		return "--urgent evicts the protected pods unless a PodDisruptionBudget keeps them; to let them finish, add --when-idle"
 	}
-	return "the request waits for the protected pods with a cordon"
+	return "the request waits for the protected pods with a cordon" + until
 }

@@ -5,6 +5,7 @@ import (
 	"maps"
 	"strings"
 	"testing"
+	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -61,7 +62,7 @@ func TestRepeatedRequestChangesTheEarlierOne(t *testing.T) {
 		"urgent replaces when idle":   {request{urgent: true}, `whenIdle: true`, spec{"urgency": fettlev1alpha1.UrgencyUrgent, "whenIdle": false}},
 		"only urgent ends protection": {request{}, `whenIdle: true, urgency: Urgent`, nil},
 	} {
-		if got, _ := test.request.changesTo(parse("m", "spec: {"+test.earlier+"}")); !maps.Equal(got, test.want) {
+		if got, _ := test.request.changesTo(parse("m", "spec: {"+test.earlier+"}"), time.Time{}); !maps.Equal(got, test.want) {
 			t.Errorf("%s: got %v, want %v", name, got, test.want)
 		}
 	}

@@ -106,8 +106,8 @@ func TestOnlyOneNameMakesARequestForOneNode(t *testing.T) {
 }
 
 func TestRequestForOneNodeTakesOverItsBulkRequest(t *testing.T) {
-	earlier := (&request{requestVerb: reboot, bulk: true}).newMaintenance("a", time.Time{})
-	if spec, _ := new(request).changesTo(earlier); spec["bulk"] != false {
+	earlier := (&request{requestVerb: reboot, bulk: true}).newMaintenance("a")
+	if spec, _ := new(request).changesTo(earlier, time.Time{}); spec["bulk"] != false {
 		t.Errorf("got the changes %v", spec)
 	}
 }
@@ -142,7 +142,7 @@ func TestOnlyABulkRebootSkipsANodeOnHold(t *testing.T) {
 
 func TestGeneratedNamesAreValid(t *testing.T) {
 	for _, node := range []string{"a", strings.Repeat("a", 49) + ".example.com", strings.Repeat("a.", 126) + "a"} {
-		name := (&request{requestVerb: reboot}).newMaintenance(node, time.Time{}).GenerateName + "x7k2p"
+		name := (&request{requestVerb: reboot}).newMaintenance(node).GenerateName + "x7k2p"
 		if len(name) > 63 || len(validation.IsDNS1123Subdomain(name)) > 0 {
 			t.Errorf("%s: got %s", node, name)
 		}

@@ -3,6 +3,7 @@ package maintain
 import (
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -31,10 +32,15 @@ type requestVerb struct {
 const requestHelp = `
 
 The command creates one Maintenance per node. They start within the budget of the FleetPolicy and, unless they are
-urgent, in its windows. Repeating the command with the same reason creates no second one.
+urgent, in its windows. To change those that wait, repeat the command with the same reason and other flags. A command
+for several nodes leaves out those on which it has succeeded; to run it there again, give another reason.
 
 Pods that the FleetPolicy selects as jobs are protected. The node is cordoned, and drained when they have
-finished. With --when-idle, it is not cordoned until then. --urgent without --when-idle evicts them.
+finished. With --when-idle, it is not cordoned until then. --urgent without --when-idle evicts them. With
+--evict-after, every request waits for them until that time, and no longer.
+
+A time is "2027-01-08 10:00", "Thu 10:00" for the next such day, RFC 3339, or a duration from now such as 3d. It is
+local unless it ends in a zone, such as UTC, +01:00 or Europe/Berlin.
 
 If a person or another tool has cordoned a node, the work waits until that cordon is an hour old. It does not wait if it
 is urgent, or if you name only that node.
@@ -49,7 +55,8 @@ var (
 		long:  "Drain nodes, reboot them, and uncordon each when it is as healthy as before. A node that is not is quarantined.\nA node that is on hold or quarantined is skipped, unless you name only that node. It then stays on hold or quarantined.",
 		example: `  kubectl fettle reboot gpu-17 --reason=firmware --wait
   kubectl fettle reboot -l pool=training --reason=kernel --when-idle
-  kubectl fettle reboot -l pool=training --reason=CVE-2027-1234 --urgent`,
+  kubectl fettle reboot -l pool=training --reason=CVE-2027-1234 --urgent
+  kubectl fettle reboot -l pool=training --reason=CVE-2027-1234 --when-idle --evict-after="Fri 12:00"`,
 		effect: "drain and reboot %s", goal: succeeded,
 	}
 	hold = requestVerb{
@@ -57,7 +64,7 @@ var (
 		short: "Drain nodes and keep them cordoned until they are released",
 		long:  `Drain nodes and keep them cordoned, for example to replace a part. The hold lasts until "kubectl fettle release".`,
 		example: `  kubectl fettle hold gpu-17 --reason="replace DIMM B2" --urgent --wait
-  kubectl fettle hold -l example.com/rack=r12 --reason=recabling`,
+  kubectl fettle hold -l example.com/rack=r12 --reason=recabling --not-before="Thu 08:00" --evict-after="Thu 10:00"`,
 		effect: "drain %s, and keep the cordon until you release it", goal: onHold,
 	}
 )
@@ -66,10 +73,11 @@ var (
 type request struct {
 	requestVerb
 	options
+	dates
 	urgent, whenIdle bool
 	// bulk is false if the only argument is the name of a node.
-	bulk                  bool
-	expires, drainTimeout time.Duration
+	bulk         bool
+	drainTimeout time.Duration
 }
 
 func (v requestVerb) command(s *session.Session) *cobra.Command {
@@ -85,8 +93,11 @@ func (v requestVerb) command(s *session.Session) *cobra.Command {
 				return session.Usagef("the arguments must be nodes, not Maintenances")
 			case r.reason == "":
 				return session.Usagef("--reason is required; it tells other operators why the node is out of service")
-			case r.expires < 0, r.drainTimeout < 0:
-				return session.Usagef("--expires and --drain-timeout must not be negative")
+			case r.drainTimeout < 0:
+				return session.Usagef("--drain-timeout must not be negative")
+			}
+			if err := r.validateDates(); err != nil {
+				return err
 			}
 			return r.run(cmd.Context(), s)
 		},
@@ -94,7 +105,7 @@ func (v requestVerb) command(s *session.Session) *cobra.Command {
 	r.addFlags(cmd, "Why the work is needed (required)", v.goal.until)
 	cmd.Flags().BoolVar(&r.urgent, "urgent", false, "Do not wait for windows, freezes or protected pods; the budget and --when-idle still apply")
 	cmd.Flags().BoolVar(&r.whenIdle, "when-idle", false, "Leave each node in service until it has no protected pods")
-	cli.DurationVar(cmd.Flags(), &r.expires, "expires", 0, "Cancel the request if it has not started within this time (default 168h, not counting freezes and pauses)")
+	r.addDateFlags(cmd)
 	cli.DurationVar(cmd.Flags(), &r.drainTimeout, "drain-timeout", 0, "Cancel the request if the pods have not left within this time; 0 means no limit")
 	return cmd
 }
@@ -113,27 +124,27 @@ func (r *request) run(ctx context.Context, s *session.Session) error {
 	if err != nil {
 		return err
 	}
-	nodes = r.skipTaken(s, existing, nodes)
+	nodes = r.skipTaken(s, existing, r.skipDone(s, existing, nodes))
 	if len(nodes) == 0 {
 		return newTracker(s, c, r.goal, &r.options).finish(nil)
 	}
-	if held := heldNodes(existing, nodes); len(held) > 0 && r.step.Reboot != nil {
+	if held := heldNodes(existing, nodes); len(held) > 0 && r.step.Reboot != nil && !r.bulk {
 		s.Warnf("the hold of %s does not delay the reboot, and continues afterwards; check that nobody is working there", operate.DescribeNodes(held))
-	}
-	if done := r.doneNodes(existing, nodes); len(done) > 0 {
-		s.Warnf("a %s for this reason has already succeeded on %s, and is repeated there", r.step.Action(), operate.DescribeNodes(done))
 	}
 	r.announceJobs(ctx, s, c, nodes)
 	operate.WarnIfFleetPaused(ctx, s, c)
 	what := fmt.Sprintf(r.effect, operate.DescribeNodes(nodes))
+	if dates := r.describeDates(); dates != "" {
+		fmt.Fprintf(s.ErrOut, "The %s %s.\n", r.step.Action(), dates)
+	}
 	if err := s.Confirm("This will " + what + "."); err != nil {
 		return err
 	}
 	t := newTracker(s, c, r.goal, &r.options)
-	history, now := fleet.History(existing), time.Now()
+	history := fleet.History(existing)
 	user := operate.CurrentUser(ctx, c)
 	for _, node := range nodes {
-		m := r.newMaintenance(node, now)
+		m := r.newMaintenance(node)
 		if user != "" {
 			metav1.SetMetaDataAnnotation(&m.ObjectMeta, fleet.RequestedByAnnotation, user)
 		}
@@ -144,8 +155,12 @@ func (r *request) run(ctx context.Context, s *session.Session) error {
 	return t.await(ctx, what, answered)
 }
 
-// skipTaken warns of the nodes that a technician may have, and returns the nodes that get a request.
+// skipTaken warns of the nodes that a technician may have, and returns the nodes that get a request. The controller
+// skips those of a request with --not-before when that time has come.
 func (r *request) skipTaken(s *session.Session, existing []fettlev1alpha1.Maintenance, nodes []string) (requested []string) {
+	if r.bulk && !r.notBefore.IsZero() {
+		return nodes
+	}
 	history := fleet.History(existing)
 	for _, node := range nodes {
 		switch {
@@ -168,23 +183,41 @@ func (r *request) skipTaken(s *session.Session, existing []fettlev1alpha1.Mainte
 func heldNodes(history []fettlev1alpha1.Maintenance, nodes []string) []string {
 	var holds []*fettlev1alpha1.Maintenance
 	for i := range history {
-		if m := &history[i]; !m.Finished() && maintenance.Holds(m) && slices.Contains(nodes, m.Spec.NodeName) {
+		m := &history[i]
+		isDue := !m.Finished() && !maintenance.IsScheduled(m, time.Now())
+		if isDue && maintenance.Holds(m) && slices.Contains(nodes, m.Spec.NodeName) {
 			holds = append(holds, m)
 		}
 	}
 	return nodesOf(holds)
 }
 
-// doneNodes returns those of the nodes on which the same request has succeeded.
-func (r *request) doneNodes(history []fettlev1alpha1.Maintenance, nodes []string) []string {
-	done := map[string]bool{}
-	for i := range history {
-		m := &history[i]
-		if m.Status.Phase == fettlev1alpha1.MaintenanceSucceeded && m.Spec.Reason == r.reason && m.Spec.Steps[0].Action() == r.step.Action() {
-			done[m.Spec.NodeName] = true
+// skipDone warns of the nodes on which the same request has succeeded, and returns the nodes that get a request.
+func (r *request) skipDone(s *session.Session, existing []fettlev1alpha1.Maintenance, nodes []string) []string {
+	ended := map[string]time.Time{}
+	for i := range existing {
+		m := &existing[i]
+		isSame := m.Spec.Reason == r.reason && m.Spec.Steps[0].Action() == r.step.Action()
+		succeeded := m.Finished() && m.Status.Phase == fettlev1alpha1.MaintenanceSucceeded
+		if node := m.Spec.NodeName; isSame && succeeded && slices.Contains(nodes, node) && m.Status.EndTime.After(ended[node]) {
+			ended[node] = m.Status.EndTime.Local()
 		}
 	}
-	return slices.DeleteFunc(slices.Clone(nodes), func(node string) bool { return !done[node] })
+	if len(ended) == 0 {
+		return nodes
+	}
+	times := slices.SortedFunc(maps.Values(ended), time.Time.Compare)
+	when := "on " + formatMoment(times[0])
+	if last := times[len(times)-1]; last.After(times[0]) {
+		when = "between " + formatMoment(times[0]) + " and " + formatMoment(last)
+	}
+	done := operate.DescribeNodes(slices.Sorted(maps.Keys(ended)))
+	if !r.bulk {
+		s.Warnf("a %s for this reason has already succeeded on %s %s, and is repeated", r.step.Action(), done, when)
+		return nodes
+	}
+	s.Warnf("leaving out %s, where a %s for this reason succeeded %s; to repeat it, give another reason", done, r.step.Action(), when)
+	return slices.DeleteFunc(slices.Clone(nodes), func(node string) bool { return !ended[node].IsZero() })
 }
 
 // submit creates a Maintenance, unless the node's history has the same request.
@@ -193,10 +226,14 @@ func (r *request) submit(ctx context.Context, t *tracker, m *fettlev1alpha1.Main
 		if !repeats(m, earlier) {
 			continue
 		}
-		if spec, result := r.changesTo(earlier); len(spec) > 0 {
+		if spec, result := r.changesTo(earlier, time.Now()); len(spec) > 0 {
 			return t.patch(ctx, earlier, "", edit{spec: spec, result: result}, "")
 		}
-		t.add(earlier, "exists already")
+		if maintenance.Acted(earlier) && r.describeDates() != "" {
+			t.add(earlier, "has begun already, so the times do not apply")
+		} else {
+			t.add(earlier, "exists already")
+		}
 		return nil
 	}
 	if err := t.writer().Create(ctx, m, operate.FieldOwner); err != nil {
@@ -207,7 +244,7 @@ func (r *request) submit(ctx context.Context, t *tracker, m *fettlev1alpha1.Main
 }
 
 // changesTo returns the fields that a repeated request changes in the earlier Maintenance, and a phrase for the result.
-func (r *request) changesTo(earlier *fettlev1alpha1.Maintenance) (spec map[string]any, result string) {
+func (r *request) changesTo(earlier *fettlev1alpha1.Maintenance, now time.Time) (spec map[string]any, result string) {
 	spec = map[string]any{}
 	var results []string
 	if r.urgent && !maintenance.IsUrgent(earlier) {
@@ -227,22 +264,23 @@ func (r *request) changesTo(earlier *fettlev1alpha1.Maintenance) (spec map[strin
 		spec["whenIdle"] = false
 		results = append(results, "no longer waits for an idle node")
 	}
+	results = append(results, r.changeDates(spec, earlier, now)...)
 	return spec, strings.Join(results, " and ")
 }
 
-// repeats reports whether an earlier Maintenance still does what m requests. A reboot that has begun does not, because the reason
-// for the new one may have arisen since.
+// repeats reports whether an earlier Maintenance still does what m requests. For a single node, a reboot that has begun does not,
+// because the reason for the new one may have arisen since.
 func repeats(m, earlier *fettlev1alpha1.Maintenance) bool {
 	spec, action := &earlier.Spec, m.Spec.Steps[0].Action()
 	return !earlier.Finished() && earlier.DeletionTimestamp == nil && !spec.Cancelled && !spec.Released && spec.Repair == nil &&
 		spec.Reason == m.Spec.Reason && len(spec.Steps) == 1 && spec.Steps[0].Action() == action &&
-		(action == fettlev1alpha1.StepHold || !maintenance.Acted(earlier))
+		(action == fettlev1alpha1.StepHold || m.Spec.Bulk || !maintenance.Acted(earlier))
 }
 
 // maxNodePrefix leaves room for the action in a generated name, which the API server limits to 63 characters.
 const maxNodePrefix = 50
 
-func (r *request) newMaintenance(node string, now time.Time) *fettlev1alpha1.Maintenance {
+func (r *request) newMaintenance(node string) *fettlev1alpha1.Maintenance {
 	prefix := strings.TrimRight(node[:min(len(node), maxNodePrefix)], "-.")
 	m := &fettlev1alpha1.Maintenance{
 		ObjectMeta: metav1.ObjectMeta{GenerateName: fmt.Sprintf("%s-%s-", prefix, r.step.Action())},
@@ -253,9 +291,9 @@ func (r *request) newMaintenance(node string, now time.Time) *fettlev1alpha1.Mai
 	if r.urgent {
 		m.Spec.Urgency = fettlev1alpha1.UrgencyUrgent
 	}
-	if r.expires > 0 {
-		m.Spec.Expires = new(metav1.NewTime(now.Add(r.expires)))
-	}
+	m.Spec.NotBefore = r.notBefore.field()
+	m.Spec.EvictAfter = r.evictAfter.field()
+	m.Spec.Expires = r.expires.field()
 	if r.drainTimeout > 0 {
 		m.Spec.DrainConfig = &nodewrightv1alpha1.DrainConfig{Timeout: &metav1.Duration{Duration: r.drainTimeout}}
 	}

@@ -1,0 +1,126 @@
+package maintain
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"regexp"
+	"strings"
+	"time"
+
+	"github.com/fettle-dev/fettle/internal/cli"
+)
+
+// momentLayout is how the commands print a time. parseMoment reads it.
+const momentLayout = "Mon 2006-01-02 15:04:05 MST"
+
+// formatMoment returns a time in its own zone, and without seconds if it has none.
+func formatMoment(t time.Time) string {
+	if t.Second() == 0 {
+		return t.Format(strings.Replace(momentLayout, ":05", "", 1))
+	}
+	return t.Format(momentLayout)
+}
+
+// moment is the value of a flag for a time in the future. It is zero if the flag is not given.
+type moment struct{ time.Time }
+
+// String implements pflag.Value.
+func (m *moment) String() string {
+	if m.IsZero() {
+		return ""
+	}
+	return formatMoment(m.Time)
+}
+
+// Type implements pflag.Value.
+func (*moment) Type() string { return "time" }
+
+// Set implements pflag.Value.
+func (m *moment) Set(text string) (err error) {
+	m.Time, err = parseMoment(text, time.Now())
+	return err
+}
+
+var (
+	errNoMoment = errors.New(`must be a time such as "2027-01-08 10:00", "Thu 10:00" or 2027-01-08T10:00:00Z, or a duration such as 12h or 3d`)
+	// wallClock matches a weekday, a date, a time of day and a zone.
+	wallClock = regexp.MustCompile(`^(?:([A-Za-z]+) )?(?:(\d{4}-\d\d-\d\d)[ T])?(\d\d?:\d\d)(:\d\d)? ?([A-Za-z+-]\S*)?$`)
+)
+
+// parseMoment returns a time after now, in whole seconds. A text without a zone is in that of now.
+func parseMoment(text string, now time.Time) (time.Time, error) {
+	text = strings.Join(strings.Fields(text), " ")
+	t, err := time.Parse(time.RFC3339, text)
+	if d, notDuration := cli.ParseDuration(text); notDuration == nil {
+		t = now.Add(d)
+	} else if err != nil {
+		if t, err = parseWallClock(text, now); err != nil {
+			return time.Time{}, err
+		}
+	}
+	t = t.In(now.Location())
+	if !t.After(now) {
+		return time.Time{}, fmt.Errorf("%s is not in the future; it is now %s", formatMoment(t), formatMoment(now))
+	}
+	return t.Truncate(time.Second), nil
+}
+
+// parseWallClock reads a time of day after a date, or after a weekday, which means the next such day.
+func parseWallClock(text string, now time.Time) (time.Time, error) {
+	match := wallClock.FindStringSubmatch(text)
+	if match == nil || match[1]+match[2] == "" {
+		return time.Time{}, errNoMoment
+	}
+	weekday, date, clock := match[1], match[2], match[3]+cmp.Or(match[4], ":00")
+	zone, err := parseZone(match[5], now)
+	if err != nil {
+		return time.Time{}, err
+	}
+	if date != "" {
+		t, err := time.ParseInLocation(time.DateTime, date+" "+clock, zone)
+		switch {
+		case err != nil:
+			return time.Time{}, errNoMoment
+		case weekday != "" && !isWeekday(weekday, t):
+			return time.Time{}, fmt.Errorf("%s is a %s", date, t.Weekday())
+		}
+		return t, nil
+	}
+	year, month, today := now.In(zone).Date()
+	for days := range 8 { // a day need not have 24 hours
+		day := time.Date(year, month, today+days, 0, 0, 0, 0, time.UTC)
+		t, err := time.ParseInLocation(time.DateTime, day.Format(time.DateOnly)+" "+clock, zone)
+		if err == nil && isWeekday(weekday, day) && t.After(now) {
+			return t, nil
+		}
+	}
+	return time.Time{}, errNoMoment
+}
+
+// isWeekday reports whether a name, of which three letters suffice, is that of the day of t.
+func isWeekday(name string, t time.Time) bool {
+	return len(name) >= 3 && strings.HasPrefix(strings.ToLower(t.Weekday().String()), strings.ToLower(name))
+}
+
+// parseZone reads an offset, a name such as Europe/Berlin, or an abbreviation of the zone of now. Other abbreviations are ambiguous.
+func parseZone(name string, now time.Time) (*time.Location, error) {
+	if name == "" {
+		return now.Location(), nil
+	}
+	for _, layout := range []string{"Z07:00", "Z0700", "Z07"} {
+		if t, err := time.ParseInLocation(layout, name, time.UTC); err == nil {
+			return t.Location(), nil
+		}
+	}
+	for _, month := range []time.Month{time.January, time.July} {
+		if local, offset := time.Date(now.Year(), month, 1, 0, 0, 0, 0, now.Location()).Zone(); strings.EqualFold(local, name) {
+			return time.FixedZone(local, offset), nil
+		}
+	}
+	zone, err := time.LoadLocation(name)
+	if err != nil {
+		return nil, fmt.Errorf("unknown time zone %q; use UTC, an offset such as +01:00, or a name such as Europe/Berlin", name)
+	}
+	return zone, nil
+}
