@@ -1,0 +1,67 @@
+package plugin
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"testing"
+
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"github.com/fettle-dev/fettle/test/await"
+	"github.com/fettle-dev/fettle/test/fleet"
+	"github.com/fettle-dev/fettle/test/manual"
+	"github.com/fettle-dev/fettle/test/must"
+)
+
+func TestSecurityUpdateByFriday(t *testing.T) {
+	t.Parallel()
+	c := exclusive(t)
+	f := c.addNodes(t, "training", fleet.Options{Nodes: 2, GPUs: 2, Customize: func(i int, n *corev1.Node) {
+		n.Status.NodeInfo.KernelVersion = []string{"6.8.0-50", "6.8.0-31"}[i]
+	}})
+	idle, busy := f.Name(0), f.Name(1)
+	job := &corev1.Pod{
+		ObjectMeta: metav1.ObjectMeta{Namespace: "fettle-system", Name: "job", OwnerReferences: []metav1.OwnerReference{
+			{APIVersion: "batch/v1", Kind: "Job", Name: "job", UID: "job", Controller: new(true)},
+		}},
+		Spec: corev1.PodSpec{NodeName: busy, ServiceAccountName: "nodeagent", Containers: []corev1.Container{{Name: "c", Image: "none"}}},
+	}
+	c.createRunning(t, job)
+	commands := manual.Commands(t, "docs/guides/maintenance.md", "Apply a security update by Friday")
+	if len(commands) != 3 {
+		t.Fatalf("got the commands %q", commands)
+	}
+	reboot, hosts, status := commands[0]+" -y", commands[1], commands[2]
+
+	expectCode(t, c.shell(t, commands[0]+" --dry-run"), 0, "evicts protected pods after Fri ", " 12:00 ")
+	reboot += " --evict-after 3d" // the later flag wins, so that the test also passes just before noon on a Friday
+	expectCode(t, c.shell(t, reboot+" --not-before 1d"), 0, "does not start before", "Waiting (Scheduled)")
+	c.expectNode(t, f, 0, false, 0)
+	expectCode(t, c.shell(t, reboot), 0, "no longer waits for its date")
+	c.awaitOutput(t, []string{"history", idle}, "reboot: Succeeded")
+	c.awaitOutput(t, []string{"why", busy}, "fettle-system/job", "evicted after")
+	inOrder(t, c.shell(t, hosts).Stdout, "kernel", "6.8.0-31", busy, "6.8.0-50", idle)
+	contains(t, c.outputOf(t, "hosts", "-o", "json"), `"kernel": "6.8.0-31"`, `"gpuDrivers"`, `"kernels"`)
+
+	expectCode(t, c.shell(t, reboot+" --expires 2s"), 0, "now expires on")
+	c.awaitOutput(t, []string{"why", busy}, "has not run")
+	expectCode(t, c.shell(t, status), 2, "Needs a person", "expired without running", busy)
+	c.expectNode(t, f, 1, false, 0)
+
+	expectCode(t, c.shell(t, reboot+" --evict-after 2s"), 0, "leaving out node "+idle, "created")
+	await.For(t, "the eviction", func(ctx context.Context) error {
+		if err := c.Client.Get(ctx, client.ObjectKeyFromObject(job), job); err != nil || job.DeletionTimestamp != nil {
+			return client.IgnoreNotFound(err)
+		}
+		return errors.New("the job runs")
+	})
+	must.NoError(t, client.IgnoreNotFound(c.Client.Delete(t.Context(), job, client.GracePeriodSeconds(0))))
+	c.awaitOutput(t, []string{"history", busy}, "reboot: Succeeded")
+	c.awaitOutput(t, []string{"status"}, "Nothing needs a person")
+	if boots := []int{f.Boots(0), f.Boots(1)}; !slices.Equal(boots, []int{1, 1}) {
+		t.Errorf("got the reboots %v", boots)
+	}
+}
