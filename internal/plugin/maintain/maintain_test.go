@@ -53,6 +53,7 @@ func TestCommandsPickTheirMaintenances(t *testing.T) {
 	}{
 		{release, all, "quarantine hold"},
 		{release, all[:5], "quarantine next-hold"},
+		{release, []*fettlev1alpha1.Maintenance{all[1], parse("visit", aHold, `spec: {notBefore: "2100-01-01T00:00:00Z"}`)}, "quarantine"},
 		{cancel, all, "reboot repair next-hold hold"},
 		{approve, all, "repair"},
 		{approve, []*fettlev1alpha1.Maintenance{parse("automatic", aReboot, aRepair, active)}, ""},
