@@ -54,7 +54,7 @@ func TestErrorsAreOneLineWithAnExitCode(t *testing.T) {
 		{"reboot --reason=r --selector=", 64, "select the nodes by name, or with -l"},
 		{"reboot a -l b=c --reason=r", 64, "only one way"},
 		{"reboot maintenance/a --reason=r", 64, "must be nodes"},
-		{"hold a --reason=r --expires=-1h", 64, "must not be negative"},
+		{"hold a --reason=r --expires=-1h", 64, "is not in the future"},
 		{"cancel", 64, "or with --all"},
 		{"cancel -l a==(", 64, "--selector"},
 		{"release a --wait --timeout=-1s", 64, "must not be negative"},
@@ -96,7 +96,7 @@ func TestEveryCommandHasAnExampleThatParses(t *testing.T) {
 	newRoot := func() *cobra.Command {
 		return New(session.New(session.DefaultProgram, strings.NewReader(""), nil, nil))
 	}
-	quoted := regexp.MustCompile(`"[^"]*"`)
+	word := regexp.MustCompile(`("[^"]*"|\S)+`)
 	var visit func(*cobra.Command)
 	visit = func(cmd *cobra.Command) {
 		if !cmd.HasSubCommands() && !cmd.Hidden && cmd.Example == "" {
@@ -110,7 +110,11 @@ func TestEveryCommandHasAnExampleThatParses(t *testing.T) {
 			if end := strings.IndexAny(call, "|>&#"); end >= 0 {
 				call = call[:end]
 			}
-			called, args, err := newRoot().Find(strings.Fields(quoted.ReplaceAllString(call, "text")))
+			words := word.FindAllString(call, -1)
+			for i := range words {
+				words[i] = strings.ReplaceAll(words[i], `"`, "")
+			}
+			called, args, err := newRoot().Find(words)
 			if err == nil {
 				err = called.ParseFlags(args)
 			}

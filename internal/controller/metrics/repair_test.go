@@ -134,3 +134,26 @@ func TestRepairValues(t *testing.T) {
 		}
 	}
 }
+
+func TestPhaseAgeLeavesOutWhatTheDatesAllow(t *testing.T) {
+	const jobs = "NonInterruptPodsRunning"
+	for name, test := range map[string]struct {
+		wait                  string
+		notBefore, evictAfter *metav1.Time
+		want                  time.Duration
+	}{
+		"no date":                     {jobs, nil, nil, 60 * time.Minute},
+		"scheduled":                   {"Scheduled", minute(90), nil, 0},
+		"after its start":             {"BudgetSpent", minute(50), nil, 10 * time.Minute},
+		"jobs before the eviction":    {jobs, nil, minute(90), 0},
+		"an obstacle before it":       {"PodDisruptionBudget", nil, minute(90), 60 * time.Minute},
+		"an obstacle since that time": {"PodDisruptionBudget", nil, minute(40), 20 * time.Minute},
+	} {
+		m := maintenanceIn(fettlev1alpha1.MaintenanceWaiting, test.wait)
+		m.Spec.NotBefore = test.notBefore
+		m.Spec.EvictAfter = test.evictAfter
+		if got := max(phaseAge(m, minute(60).Time), 0); got != test.want {
+			t.Errorf("%s: got %s, want %s", name, got, test.want)
+		}
+	}
+}

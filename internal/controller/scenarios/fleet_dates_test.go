@@ -162,3 +162,18 @@ func TestExpiredRebootsNeedAPerson(t *testing.T) {
 		g.after(time.Minute, g.problems().none())
 	})
 }
+
+func TestEvictAfterPassesARepairThatWaitsForJobs(t *testing.T) {
+	t.Parallel()
+	tier.Integration(t)
+	for _, fields := range []string{"whenIdle: true", "whenIdle: false", "urgency: Urgent"} {
+		fleetSetup{gpuNodes: 4}.runAs(t, fields, func(g *gpuFleet) {
+			g.startJobs(0)
+			g.failUntilReboot(pendingRemap, 0)
+			g.after(30*time.Minute, g.closed().are(0))
+			g.requestWith(reboot, fmt.Sprintf("evictAfter: %q, bulk: true, %s", timeIn(3*time.Hour), fields), 0)
+			g.after(179*time.Minute, g.evicted().none())
+			g.within(2*repairTime, g.evicted().are(0), g.hasBooted(0, 1), g.closed().none())
+		})
+	}
+}

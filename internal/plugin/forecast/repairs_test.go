@@ -122,6 +122,7 @@ func TestMaintenances(t *testing.T) {
 		{"freeze", "new", "nodeName: n0, " + reboot, setFleetPolicy(freeze), "create WindowClosed "},
 		{"urgent in a freeze", "new", "nodeName: n0, urgency: Urgent, " + reboot, setFleetPolicy(freeze), "create  "},
 		{"node on hold", "new", "nodeName: n0, " + reboot, func(c *Cluster) { addStarted(c, "steps: [{hold: {}}]") }, "create MaintenanceOpen "},
+		{"a later date", "new", `nodeName: n0, notBefore: "2031-01-01T00:00:00Z", ` + reboot, func(*Cluster) {}, "create Scheduled "},
 		{"unknown node", "new", "nodeName: typo, " + reboot, func(*Cluster) {}, "create  node typo does not exist"},
 		{"expired", "new", `nodeName: n0, expires: "2029-01-01T00:00:00Z", ` + reboot, func(*Cluster) {}, "create  it has already expired"},
 		{"exists", "m", "nodeName: n0, " + reboot, func(c *Cluster) { addStarted(c, reboot) }, "unchanged  "},

@@ -113,6 +113,7 @@ var (
 		{readFleet, []string{"get nodewrights", "describe nodereadinessrule"}},
 		{readWorkloads, []string{"get pod", "get pods", "get poddisruptionbudgets", "describe pods", "describe daemonset", "describe node"}},
 		{changeMaintenances, []string{"patch maintenance"}},
+		{Need{Role: OnCall, Verb: "delete", Resource: "maintenances.fettle.dev"}, []string{"delete maintenance"}},
 		{Need{Role: OnCall, Verb: "patch", Resource: "silences.fettle.dev"}, []string{"edit silences.fettle.dev"}},
 		{patchNodeWrights, []string{"edit nodewright"}},
 		{patchNodes, []string{"taint node", "uncordon"}},

@@ -43,6 +43,8 @@ func TestSecurityUpdateByFriday(t *testing.T) {
 	expectCode(t, c.shell(t, reboot), 0, "no longer waits for its date")
 	c.awaitOutput(t, []string{"history", idle}, "reboot: Succeeded")
 	c.awaitOutput(t, []string{"why", busy}, "fettle-system/job", "evicted after")
+	contains(t, c.outputOf(t, "plan", "-f", manifestFile(t, `{apiVersion: fettle.dev/v1alpha1, kind: Maintenance, metadata: {generateName: m-},
+  spec: {nodeName: `+busy+`, reason: r, evictAfter: "2100-01-01T00:00:00Z", steps: [{hold: {}}]}}`)), "still run after 2100-01-01T00:00:00Z")
 	inOrder(t, c.shell(t, hosts).Stdout, "kernel", "6.8.0-31", busy, "6.8.0-50", idle)
 	contains(t, c.outputOf(t, "hosts", "-o", "json"), `"kernel": "6.8.0-31"`, `"gpuDrivers"`, `"kernels"`)
 
