@@ -310,6 +310,12 @@ spec:
                         PCI address. It is empty if the check names none.
                       maxLength: 256
                       type: string
+                    podList:
+                      description: |-
+                        podList is Complete for an open fault if no other pod has the GPU, and Pending until the kubelet has responded. It is absent if
+                        the kubelet could not be queried, if it has assigned a device whose GPU is unknown, or if the names do not fit.
+                      maxLength: 32
+                      type: string
                     pods:
                       description: |-
                         pods are the pods that have had the faulty GPU during the latest occurrence, as NAMESPACE/NAME. The kubelet names them for a
@@ -320,11 +326,6 @@ spec:
                       maxItems: 64
                       type: array
                       x-kubernetes-list-type: atomic
-                    podsComplete:
-                      description: |-
-                        podsComplete is true for an open fault if no other pod has the GPU. It is false if the kubelet could not be queried, if it
-                        has assigned a device whose GPU is unknown, or if the names do not fit.
-                      type: boolean
                     reason:
                       description: reason is the reason of the check.
                       maxLength: 1024

@@ -47,16 +47,16 @@ func (w *gpuPodWatch) setFaults(faults []health.GPUFault) {
 	w.faults = faults
 }
 
-func (w *gpuPodWatch) faultyParts() (parts []string) {
+func (w *gpuPodWatch) faultyParts() (_ []health.GPUFault, parts []string) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	for _, f := range w.faults {
 		parts = append(parts, f.Part)
 	}
-	return parts
+	return w.faults, parts
 }
 
-// run passes each response to note until ctx is canceled.
+// run passes each response or failure to note until ctx is canceled.
 func (w *gpuPodWatch) run(ctx context.Context, note func(health.GPUPods)) {
 	var again <-chan time.Time
 	var failing bool
@@ -67,7 +67,7 @@ func (w *gpuPodWatch) run(ctx context.Context, note func(health.GPUPods)) {
 		case <-w.newFault:
 		case <-again:
 		}
-		parts := w.faultyParts()
+		faults, parts := w.faultyParts()
 		if len(parts) == 0 {
 			failing = false
 			continue
@@ -76,9 +76,9 @@ func (w *gpuPodWatch) run(ctx context.Context, note func(health.GPUPods)) {
 		limited, cancel := context.WithTimeout(ctx, gpuPodsTimeout)
 		pods, err := w.list(limited, parts)
 		cancel()
-		if err == nil {
-			note(pods)
-		} else if !failing && ctx.Err() == nil {
+		pods.Queried = faults
+		note(pods)
+		if err != nil && !failing && ctx.Err() == nil {
 			w.log.Warn("cannot list the pods of a faulty GPU, retrying", "error", err, "retryAfter", gpuPodsInterval)
 		}
 		failing = err != nil

@@ -38,7 +38,7 @@ func TestPodsAreListedOnlyDuringAFault(t *testing.T) {
 				<-ctx.Done()
 				return health.GPUPods{}, ctx.Err()
 			}
-			return health.GPUPods{ByPart: map[string][]string{parts[0]: {fmt.Sprint("n/", min(n, 4))}}}, nil
+			return health.GPUPods{ByPart: map[string][]string{parts[0]: {fmt.Sprint("n/", min(n, 4))}}, Complete: true}, nil
 		}, c.opts.log)
 		c.opts.onGPUFaults = watch.setFaults
 		go watch.run(t.Context(), c.notePods)
@@ -59,7 +59,14 @@ func TestPodsAreListedOnlyDuringAFault(t *testing.T) {
 		c.advance(time.Hour)
 		report(fatalResult.About("gpu0"))
 		expect("while the kubelet hangs", 1)
-		c.advance(3 * gpuPodsInterval)
+		lists := []fettlev1alpha1.PodList{c.latest().Faults[0].PodList}
+		for _, d := range []time.Duration{gpuPodsInterval, 2 * gpuPodsInterval} {
+			c.advance(d)
+			lists = append(lists, c.latest().Faults[0].PodList)
+		}
+		if want := []fettlev1alpha1.PodList{fettlev1alpha1.PodsPending, "", fettlev1alpha1.PodsComplete}; !slices.Equal(lists, want) {
+			t.Errorf("the list was %q, want %q", lists, want)
+		}
 		reports := len(c.allReports())
 		c.advance(10 * gpuPodsInterval)
 		expect("after a new pod has got the GPU", 14, "n/3", "n/4")

@@ -69,6 +69,7 @@ type healthLoopOptions struct {
 // newHealthLoop creates a healthLoop and its scheduler. Call start, then run the scheduler, then call stop.
 func newHealthLoop(opts healthLoopOptions) *healthLoop {
 	d := &healthLoop{engine: health.NewEngine(opts.checks), opts: opts, reported: map[string]health.CheckState{}}
+	d.engine.ExpectPods()
 	d.lost = d.engine.Restore(opts.saved, opts.boot, time.Now())
 	d.scheduler = scheduler.New(opts.scheduled, opts.seed, d.observe, opts.log)
 	d.scheduler.OnResume = d.reset

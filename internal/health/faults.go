@@ -80,8 +80,14 @@ func (e *Engine) SetHardware(hardware *fettlev1alpha1.HostHardware, at time.Time
 // GPUFaults calls Record.GPUFaults.
 func (e *Engine) GPUFaults() []GPUFault { return e.record.GPUFaults() }
 
+// ExpectPods announces that NotePods follows for each new result of GPUFaults.
+func (e *Engine) ExpectPods() { e.record.queriesPods = true }
+
 // NotePods calls Record.NotePods for each part, and reports whether Report may have changed.
 func (e *Engine) NotePods(found GPUPods, at time.Time) (changed bool) {
+	e.record.update(func(f *Fault) {
+		f.isQueried = f.isQueried || f.takesPods() && slices.Contains(found.Queried, GPUFault{Check: f.Check, Reason: f.Reason, Part: f.Part})
+	})
 	for part, pods := range found.ByPart {
 		e.record.NotePods(part, pods, found.Complete)
 	}

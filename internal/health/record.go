@@ -25,6 +25,8 @@ type Record struct {
 	since time.Time
 	// silences are those of the cluster. The list is never modified.
 	silences []fettlev1alpha1.SilencedFault
+	// queriesPods is true if the caller queries the kubelet for each of GPUFaults.
+	queriesPods bool
 	// revision increases with every change of faults or silences.
 	revision uint64
 }
@@ -51,6 +53,8 @@ type Fault struct {
 	AllGPUs bool `json:"allGPUs,omitempty"`
 	// Holders are those of Pods that still have the GPU.
 	Holders []string `json:"holders,omitempty"`
+	// isQueried is true once this process has queried the kubelet for the pods, with any result.
+	isQueried bool
 	// lastFound is when this process last found a silenced fault.
 	lastFound time.Time
 }
@@ -83,7 +87,8 @@ func (r *Record) Boot(id string, at time.Time) {
 	r.update(func(f *Fault) {
 		if f.IsOpen() && f.BootID != id {
 			f.Confirmed = time.Time{}
-			f.PodsComplete = false
+			f.PodList = ""
+			f.isQueried = false
 			f.allowRelease(at)
 		}
 	})
@@ -297,7 +302,7 @@ func (r *Record) end(f *Fault, how fettlev1alpha1.FaultEnd, at time.Time) {
 	f.End = new(toSeconds(at))
 	f.EndedBy = how
 	f.Pods = slices.Clone(f.Pods[:min(len(f.Pods), maxEndedPods)])
-	f.PodsComplete = false
+	f.PodList = ""
 	f.forget()
 }
 
@@ -335,5 +340,5 @@ func (c *Check) reason(name string, verdict Verdict) reasons.Reason {
 func (f Fault) Equal(o Fault) bool {
 	return f.HostFault.Equal(o.HostFault) && f.Verdict == o.Verdict && f.Condition == o.Condition && f.Message == o.Message &&
 		f.KernelLog == o.KernelLog && f.BootID == o.BootID && f.Confirmed.Equal(o.Confirmed) && f.Parts == o.Parts &&
-		f.Occurrence == o.Occurrence && f.AllGPUs == o.AllGPUs && slices.Equal(f.Holders, o.Holders)
+		f.Occurrence == o.Occurrence && f.AllGPUs == o.AllGPUs && f.isQueried == o.isQueried && slices.Equal(f.Holders, o.Holders)
 }

@@ -20,7 +20,9 @@ type GPUFault struct{ Check, Reason, Part string }
 
 // GPUPods is a response of the kubelet.
 type GPUPods struct {
-	// ByPart has the pods of each GPU, as NAMESPACE/NAME.
+	// Queried are the faults for which it was queried.
+	Queried []GPUFault
+	// ByPart has the pods of each GPU, as NAMESPACE/NAME. It is nil if the query has failed.
 	ByPart map[string][]string
 	// Complete is false if a pod has a device whose GPU is unknown.
 	Complete bool
@@ -49,6 +51,11 @@ func (r *Record) isGPU(part string) bool {
 	return len(named) > 0 && named[0].Kind == fettlev1alpha1.PartGPU
 }
 
+// awaitsPods reports whether the first query for the pods of a GPU's fault has no result yet. A repair waits for it.
+func (r *Record) awaitsPods(f *Fault) bool {
+	return r.queriesPods && !f.isQueried && f.PodList == "" && f.takesPods() && r.isGPU(f.Part)
+}
+
 // takesPods is false after a reboot until the check finds the fault again, because the GPU may be cured.
 func (f *Fault) takesPods() bool { return f.isKnown() && f.Class.StopsJobs() }
 
@@ -69,7 +76,10 @@ func (r *Record) NotePods(part string, pods []string, complete bool) {
 	note := func(f *Fault) {
 		if f.Part == part && (part != "" || f.AllGPUs) {
 			f.setHolders(holders)
-			f.PodsComplete = complete && part != "" && len(holders) == all
+			f.PodList = ""
+			if complete && part != "" && len(holders) == all {
+				f.PodList = fettlev1alpha1.PodsComplete
+			}
 		}
 	}
 	r.update(func(f *Fault) {

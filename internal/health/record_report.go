@@ -94,6 +94,9 @@ func (r *Record) List() (list []fettlev1alpha1.HostFault) {
 		}
 		bare := f.HostFault
 		bare.Pods = nil
+		if r.awaitsPods(f) {
+			bare.PodList = fettlev1alpha1.PodsPending
+		}
 		size := sizeInList(bare)
 		if size > free || !f.IsOpen() && size > free-forHolders || len(list) == MaxFaults {
 			break
@@ -104,7 +107,9 @@ func (r *Record) List() (list []fettlev1alpha1.HostFault) {
 	for i, pods := range fitPods(ranked[:len(list)], free) {
 		list[i].Pods = pods
 		isMissing := func(pod string) bool { return !slices.Contains(pods, pod) }
-		list[i].PodsComplete = list[i].PodsComplete && !slices.ContainsFunc(ranked[i].Holders, isMissing)
+		if slices.ContainsFunc(ranked[i].Holders, isMissing) {
+			list[i].PodList = ""
+		}
 	}
 	return list
 }

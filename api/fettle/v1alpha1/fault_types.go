@@ -54,6 +54,16 @@ const ReleasedFaultsAnnotation = "fettle.dev/released-faults"
 // +kubebuilder:validation:items:MaxLength=63
 type FaultCodes []string
 
+// PodList states how far HostFault.pods is known.
+// +kubebuilder:validation:MaxLength=32
+type PodList string
+
+// Values of HostFault.podList.
+const (
+	PodsPending  PodList = "Pending"
+	PodsComplete PodList = "Complete"
+)
+
 // HostFault is the record of one reason of one check on one part. Its times are by the host's clock.
 type HostFault struct {
 	// check is the name of the check.
@@ -110,10 +120,10 @@ type HostFault struct {
 	// +kubebuilder:validation:items:MaxLength=317
 	// +optional
 	Pods []string `json:"pods,omitempty"`
-	// podsComplete is true for an open fault if no other pod has the GPU. It is false if the kubelet could not be queried, if it
-	// has assigned a device whose GPU is unknown, or if the names do not fit.
+	// podList is Complete for an open fault if no other pod has the GPU, and Pending until the kubelet has responded. It is absent if
+	// the kubelet could not be queried, if it has assigned a device whose GPU is unknown, or if the names do not fit.
 	// +optional
-	PodsComplete bool `json:"podsComplete,omitempty"`
+	PodList PodList `json:"podList,omitempty"`
 }
 
 // Workload is what owns a pod, such as a Job or a Deployment. A pod without an owner is its own workload.
@@ -167,7 +177,7 @@ func (f HostFault) Equal(o HostFault) bool {
 	return f.Check == o.Check && f.Reason == o.Reason && f.Part == o.Part && f.Serial == o.Serial && f.Class == o.Class &&
 		f.Start.Equal(&o.Start) && f.End.Equal(o.End) && f.EndedBy == o.EndedBy && f.Repeats == o.Repeats && f.FirstStart.Equal(o.FirstStart) &&
 		f.Remembered == o.Remembered && f.ReleaseID == o.ReleaseID && f.Silenced == o.Silenced && slices.Equal(f.Pods, o.Pods) &&
-		f.PodsComplete == o.PodsComplete && slices.Equal(f.Codes, o.Codes)
+		f.PodList == o.PodList && slices.Equal(f.Codes, o.Codes)
 }
 
 // Split divides a fault by its codes into what isSilenced selects and what still counts. Either can be nil. isSilenced gets the

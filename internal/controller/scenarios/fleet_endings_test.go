@@ -7,6 +7,8 @@ import (
 	"testing"
 	"time"
 
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
 	"k8s.io/apimachinery/pkg/types"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
@@ -85,11 +87,13 @@ func TestFleetReturnsTheNodesOnWhichAJobHasLeftAnXid(t *testing.T) {
 	spreadXids := func(g *gpuFleet, d, runs time.Duration, schedule func(open []int) int) {
 		for end := time.Now().Add(d); time.Now().Before(end); {
 			i := schedule(g.open().list())
-			g.startJobs(i)
+			pod := fmt.Sprint("spreading-", time.Now().Unix())
+			g.startPod(pod, i, metav1.OwnerReference{APIVersion: "batch/v1", Kind: "Job", Name: "spreading"}, nil)
+			must.NoError(g.t, g.AssignGPU(g.t.Context(), i, rebootXid.Subjects[0], "default/"+pod))
 			g.after(runs)
 			g.failUntilReboot(rebootXid, i)
 			g.after(10 * time.Second)
-			g.endJobs(i)
+			g.endPod(pod)
 			g.after(10 * time.Second)
 		}
 		g.after(3*time.Hour, g.closed().atMost(2))

@@ -37,8 +37,9 @@ func TestFleetKeepsTheSeriesOfATicketUntilTheNodeReturns(t *testing.T) {
 	tier.Integration(t)
 	fleetSetup{gpuNodes: 4}.run(t, func(g *gpuFleet) {
 		fault := fmt.Sprintf(`part=%q,reason="XidFatal"`, fatalXid.Subjects[0])
-		same := g.exports(fmt.Sprintf(`fettle_ticket{node=%[1]q,part=%[2]q,rack="",reason="XidFatal",ticket_group=%[1]q}`, g.Name(0), fatalXid.Subjects[0]), "1")
 		g.quarantineFirst(fatalXid)
+		same := g.exports(fmt.Sprintf(`fettle_ticket{action=%[3]q,node=%[1]q,part=%[2]q,rack="",reason="XidFatal",serving="",ticket=%[4]q,ticket_group=%[1]q}`,
+			g.Name(0), fatalXid.Subjects[0], g.ticketList()[0].Tasks[0].Action, g.ticketList()[0].ID), "1")
 		g.after(0, same, g.withSeries("fettle_open_fault", fault, "Broken").are(0), g.exports(`fettle_rule_tickets{rule="gpu-hardware"}`, "1"), g.exports("fettle_silent_agent_tickets", "0"))
 		g.leader.Stop()
 		g.startLeader()
@@ -60,7 +61,7 @@ func TestFleetExportsTheTicketOfADeadNode(t *testing.T) {
 		g.powerOff(0)
 		g.powerOff(1)
 		g.after(28*time.Minute, g.withSeries("fettle_ticket").none())
-		g.after(5*time.Minute, g.tickets().are(0), g.withSeries("fettle_ticket", `reason="NotReady",ticket_group="NotReady@`).are(0))
+		g.after(5*time.Minute, g.tickets().are(0), g.withSeries("fettle_ticket", `reason="NotReady"`, `ticket_group="NotReady@`).are(0))
 		g.leader.Stop()
 		g.leader = g.f.startController(g.t)
 		g.after(time.Minute, g.withSeries("fettle_ticket").are(0))

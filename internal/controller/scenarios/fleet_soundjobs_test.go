@@ -91,13 +91,6 @@ func TestFleetEvictsTheJobsThatAFaultReaches(t *testing.T) {
 		g.failUntilReboot(lostGPU, 0)
 		g.after(time.Minute, g.evicted().are(0))
 	})
-	fleetSetup{gpuNodes: 4}.runAs(t, "the kubelet responds late", func(g *gpuFleet) {
-		g.startJobs(0)
-		g.failUntilReboot(lostGPU, 0)
-		g.after(10 * time.Second)
-		must.NoError(g.t, g.AssignGPU(g.t.Context(), 0, fleet.GPUAddress(0), "default/job-0"))
-		g.after(time.Hour, g.evicted().none())
-	})
 	fleetSetup{gpuNodes: 4}.runAs(t, "the agent falls silent", func(g *gpuFleet) {
 		g.startOnGPU("sound", 0, 0)
 		g.failUntilReboot(lostGPU, 0)

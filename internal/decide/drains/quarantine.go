@@ -80,7 +80,7 @@ func quarantineRules(fleet *eviction.JobSelector, in *maintenance.Input, spec *f
 		rules = NewRules(spec.DrainConfig, own)
 	}
 	if urgent && !own.ProtectsNothing() {
-		rules.reach = gpupods.ReachOf(m, in.Health, in.Now)
+		rules.reach = gpupods.ReachOf(m.Spec.Repair.When, in.Health, in.Now)
 		rules.sound = jobs.ProtectedPods
 	}
 	switch {

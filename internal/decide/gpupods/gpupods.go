@@ -102,7 +102,7 @@ func (h Hit) Runs() bool { return !podstate.HasEnded(h.Pod) && h.Pod.DeletionTim
 
 // RunsBroken reports whether the pod is known to keep a GPU that is broken.
 func (h Hit) RunsBroken() bool {
-	return h.Runs() && h.Fault.PodsComplete && h.Fault.Class == fettlev1alpha1.ClassBroken
+	return h.Runs() && h.Fault.PodList == fettlev1alpha1.PodsComplete && h.Fault.Class == fettlev1alpha1.ClassBroken
 }
 
 // Crashed reports whether a container has failed on the GPU since the fault began, and the pod keeps that GPU.

@@ -31,9 +31,9 @@ func (r Reach) Includes(pod *corev1.Pod) bool {
 
 // ReachOf returns the Reach of a repair's faults, and of all others that have broken hardware of its node. It reads the last report
 // of a silent agent too, because that agent's silence ends no job.
-func ReachOf(m *fettlev1alpha1.Maintenance, h faults.Health, now time.Time) Reach {
+func ReachOf(when []fettlev1alpha1.FaultMatch, h faults.Health, now time.Time) Reach {
 	h.Reporting = true
-	matches := h.Matches(m.Spec.Repair.When)
+	matches := h.Matches(when)
 	for _, match := range matches {
 		isExplained := func(c fettlev1alpha1.HostCheck) bool { return isCause(c, match) }
 		if !slices.ContainsFunc(h.Checks, isExplained) { // another detector's condition names no GPU
@@ -50,9 +50,6 @@ func ReachOf(m *fettlev1alpha1.Maintenance, h faults.Health, now time.Time) Reac
 		counts := c.Since.Add(otherFaultTime)
 		if at >= 0 {
 			counts = matches[at].Due
-		}
-		if answered := queryEnd(c, m, h, now); answered.After(counts) {
-			counts = answered
 		}
 		switch {
 		case complete:
@@ -71,14 +68,15 @@ func isCause(c fettlev1alpha1.HostCheck, match faults.Match) bool {
 	return match.Trigger.Check == c.Check || slices.Contains(builtin.FalseConditions(c), match.Trigger.Condition)
 }
 
-// podsOf returns the pods that a fault breaks. complete is false if it may break others too.
+// podsOf returns the pods that a fault breaks. complete is false if it may break others too. While the kubelet's response is
+// pending, no pod counts as broken.
 func podsOf(c fettlev1alpha1.HostCheck, host *fettlev1alpha1.Host) (pods []string, complete bool) {
 	if reach := builtin.Reason(c.Reason).Reach; reach != "" {
 		return nil, reach == reasons.NoJobs
 	}
 	for _, part := range c.Subjects {
 		at := slices.IndexFunc(host.Status.Faults, func(f fettlev1alpha1.HostFault) bool {
-			return f.PodsComplete && f.Check == c.Check && f.Reason == c.Reason && f.Part == part
+			return f.PodList != "" && f.Check == c.Check && f.Reason == c.Reason && f.Part == part
 		})
 		if at < 0 {
 			return nil, false
@@ -86,20 +84,4 @@ func podsOf(c fettlev1alpha1.HostCheck, host *fettlev1alpha1.Host) (pods []strin
 		pods = append(pods, host.Status.Faults[at].Pods...)
 	}
 	return pods, len(c.Subjects) > 0
-}
-
-// queryEnd returns until when the agent may still name the pods of a fault, because it reports the fault first. It is zero for a
-// fault that names no GPU. The repair's own age covers a host whose clock is wrong.
-func queryEnd(c fettlev1alpha1.HostCheck, m *fettlev1alpha1.Maintenance, h faults.Health, now time.Time) time.Time {
-	namesGPU := slices.ContainsFunc(c.Subjects, func(part string) bool { return isGPU(h.Hardware(), part) })
-	if !namesGPU || builtin.Reason(c.Reason).Reach != "" {
-		return time.Time{}
-	}
-	asked := m.CreationTimestamp.Time
-	for _, f := range h.Host.Status.Faults {
-		if f.Check == c.Check && f.Start.After(asked) && f.Start.Sub(now) < queryDelay {
-			asked = f.Start.Time
-		}
-	}
-	return asked.Add(queryDelay)
 }

@@ -142,5 +142,5 @@ func ReachOf(m *fettlev1alpha1.Maintenance, h faults.Health, now time.Time) gpup
 	if !evictsJobs || eviction.OwnJobs(m.Spec.PodNonInterruptLabels).ProtectsNothing() {
 		return gpupods.Reach{}
 	}
-	return gpupods.ReachOf(m, h, now)
+	return gpupods.ReachOf(m.Spec.Repair.When, h, now)
 }

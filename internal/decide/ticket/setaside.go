@@ -69,7 +69,7 @@ func WasTakenOut(node *corev1.Node, history []*fettlev1alpha1.Maintenance, began
 		return true
 	}
 	tookItOut := func(m *fettlev1alpha1.Maintenance) bool {
-		wasOnHold := m.Active() && maintenance.Holds(m) && m.Status.StartTime.Time.Before(began)
+		wasOnHold := m.Active() && maintenance.Holds(m) && !m.Status.StartTime.After(began)
 		return m.Quarantines() || maintenance.IsWithProvider(m) || wasOnHold
 	}
 	return IsSetAside(node, history) && (nodemeta.HadForeignCordon(node, began, now) || slices.ContainsFunc(history, tookItOut))

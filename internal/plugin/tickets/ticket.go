@@ -53,6 +53,8 @@ type Ticket struct {
 	QuarantinedSince time.Time    `json:"quarantinedSince,omitzero"`
 	WaitsFor         string       `json:"waitsFor,omitempty"`
 	SafeToSwitchOff  fleet.Safety `json:"safeToSwitchOff"`
+	// PlannedHold is the next hold with a date that has not drained the node yet.
+	PlannedHold *PlannedHold `json:"plannedHold,omitempty"`
 	// DeadSince replaces QuarantinedSince for a node that is listed because its kubelet and its agent are silent.
 	DeadSince time.Time `json:"deadSince,omitzero"`
 	// FaultySince replaces both for a node that is listed because a fault has lasted without a repair.
@@ -242,6 +244,7 @@ func Of(o *fleet.Objects, node, only string, hints fleet.Hints) Ticket {
 			t.addVisits(health)
 		}
 		addHandover(o, &t, health.Node, history, hints.ForTechnician())
+		t.addPlannedHold(history)
 		t.addFaultCommands(health, history, hints.ForTechnician())
 		t.addSilenced(health.Host)
 	}

@@ -93,6 +93,7 @@ type sheet struct {
 	Since    time.Time     `json:"since,omitzero"`
 	WaitsFor string        `json:"waitsFor,omitempty"`
 	Open     bool          `json:"open,omitempty"`
+	Serving  bool          `json:"serving,omitempty"`
 	// Safe is yes, no or unknown.
 	Safe       string   `json:"safe,omitempty"`
 	SafeDetail string   `json:"safeDetail,omitempty"`
@@ -148,7 +149,7 @@ func (s *snapshot) sheet(node string) sheet {
 	}
 	earlier := t.EarlierFaults[max(len(t.EarlierFaults)-maxEarlier, 0):]
 	view := sheet{
-		Node: node, Found: true, State: t.State, Since: t.WaitsSince(), WaitsFor: t.WaitsFor, Open: t.Open && len(t.Tasks) > 0,
+		Node: node, Found: true, State: t.State, Since: t.WaitsSince(), WaitsFor: t.WaitsFor, Open: t.Open && len(t.Tasks) > 0, Serving: t.Serving,
 		Safe: t.SafeToSwitchOff.Word(), SafeDetail: maintenance.SwitchOffCause(t.SafeToSwitchOff.Message), Warnings: t.Warnings,
 		NoTask: t.NoTask(), Host: t.HostFacts(), MoreEarlier: len(t.EarlierFaults) - len(earlier), Steps: t.NextSteps(),
 	}

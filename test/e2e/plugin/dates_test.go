@@ -4,7 +4,9 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"strings"
 	"testing"
+	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -66,4 +68,39 @@ func TestSecurityUpdateByFriday(t *testing.T) {
 	if boots := []int{f.Boots(0), f.Boots(1)}; !slices.Equal(boots, []int{1, 1}) {
 		t.Errorf("got the reboots %v", boots)
 	}
+}
+
+func TestPlanATechniciansVisit(t *testing.T) {
+	t.Parallel()
+	c := exclusive(t)
+	f := c.addNodes(t, "visit", fleet.Options{Nodes: 2, GPUs: 2, Customize: func(_ int, n *corev1.Node) { n.Labels["rack"] = "r12" }})
+	node := f.Name(0)
+	fan := fleet.Failure("bmc", "FanRedundancyLost", "FAN3")
+	fan.Since = metav1.NewTime(time.Now().Add(-time.Hour))
+	must.NoError(t, f.SetCheck(t.Context(), 0, fan))
+	commands := manual.Commands(t, "docs/guides/technician.md", "Plan a technician's visit")
+	if len(commands) != 4 {
+		t.Fatalf("got the commands %q", commands)
+	}
+	for i := range commands {
+		commands[i] = strings.ReplaceAll(commands[i], "gpu-17", node)
+	}
+	list, hold, ticket, release := commands[0], commands[1]+" -y", commands[2], commands[3]+" -y"
+
+	inOrder(t, c.shell(t, list).Stdout, node, "technician", "FanRedundancyLost", "FAN3")
+	expectCode(t, c.shell(t, hold), 0, "does not start before", "Waiting (Scheduled)")
+	c.expectNode(t, f, 0, false, 0)
+	inOrder(t, c.shell(t, ticket).Stdout, "replace the fan", "FAN3", "jobs keep running", "Rack:", "r12", "Planned hold:", "not before", "evicted after")
+
+	expectCode(t, c.shell(t, hold+" --not-before 1s --wait"), 0)
+	contains(t, c.shell(t, list).Stdout, "FanRedundancyLost")
+	contains(t, c.shell(t, ticket).Stdout, "Safe to switch off:  yes", "replace the fan")
+	released := c.shell(t, release)
+	expectCode(t, released, 0)
+	contains(t, released.Stderr, "still has FanRedundancyLost on FAN3", "ticket stays open")
+	c.expectNode(t, f, 0, false, 0)
+	contains(t, c.shell(t, list).Stdout, "FanRedundancyLost")
+
+	must.NoError(t, f.ClearCheck(t.Context(), 0, fan.Check))
+	contains(t, c.shell(t, list).Stdout, "No selected node has a ticket")
 }

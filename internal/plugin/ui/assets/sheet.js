@@ -29,7 +29,7 @@ function heading(t, overview) {
         t.waitsFor && h('span', { class: 'muted' }, `Waits for ${t.waitsFor} since ${utc(t.since)}`)),
       h('p', { class: 'muted printed' }, 'Printed ', h('span', { id: 'printed' }, utc(Date.now())), ' from ', words(overview.cluster), '. Check again just before you switch off.')),
     h('div', { class: `power ${t.safe}` }, safety(t.safe, safetyTitles[t.safe] ?? 'Not known to be safe to switch off'),
-      h('p', {}, words(excerpt(t.safeDetail, 300))), t.open && h('p', {}, h('b', {}, 'The node still takes new jobs.'))),
+      h('p', {}, words(excerpt(t.safeDetail, 300))), t.open && h('p', {}, h('b', {}, t.serving ? 'Jobs keep running, and the node takes new ones.' : 'The node still takes new jobs.'))),
     h('p', { class: 'warning stale' }, state('Degraded', 'This ticket is out of date: the page was not connected to the cluster.')),
     (t.warnings ?? []).map((text) => h('p', { class: 'warning' }, state('Degraded', text))));
 }
