@@ -12,7 +12,7 @@ func TestRecordingHasTheBMC(t *testing.T) {
 	for reason, prepare := range map[string]func(*testing.T) string{
 		"NotApplicable": func(t *testing.T) string { return hostRoot(t, map[string]string{"etc/hosts": ""}) },
 		"BMCUnreadable": func(t *testing.T) string { return hostRoot(t, map[string]string{"dev/ipmi0": "not a device"}) },
-		"FanFailed": func(t *testing.T) string {
+		"FanRedundancyLost": func(t *testing.T) string {
 			root := t.TempDir()
 			if err := bmcsim.ForTest(t, root).Set(bmcsim.Fan(3), bmcsim.FanStopped); err != nil {
 				t.Fatal(err)

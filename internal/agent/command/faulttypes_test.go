@@ -78,7 +78,7 @@ func TestFaultTypesOfTheManualAreDetected(t *testing.T) {
 	}{
 		"CPU | Uncorrectable machine check": {noService, logged("[ 9.0] watchdog: BUG: soft lockup - CPU#1 stuck for 22s! [a:1]\n" + // it must not hide the fault
 			"[ 9.1] mce: [Hardware Error]: CPU 0: Machine Check Exception: 5 Bank 4: b200000000070f0f")},
-		"Fan | Critical speed":    {noService, sensor(bmcsim.Fan(3), bmcsim.FanTooSlow)},
+		"Fan | Critical speed":    {"", sensor(bmcsim.Fan(3), bmcsim.FanTooSlow)},
 		"Fan | Redundancy lost":   {"", sensor(bmcsim.FanRedundancy, bmcsim.RedundancyLost)},
 		"GPU | Double-bit errors": {noService, nvml("3.ecc.volatile 2")},
 		"GPU | Single-bit errors": {noService, nvml("3.field.3 900000000")},
@@ -105,7 +105,7 @@ func TestFaultTypesOfTheManualAreDetected(t *testing.T) {
 		"NIC | PCI link width low":               {noService, func(s gpuServer) { narrow(s.ports[3].Address)(s) }},
 		"NIC | GID error":                        {noService, func(s gpuServer) { s.ports[3].SetAddress(2, "::") }},
 		"Cable of the GPUs' network | Link down": {noService, func(s gpuServer) { s.ports[3].Down() }},
-		"Power supply | Failure":                 {noService, sensor(bmcsim.Supply(2), bmcsim.SupplyFailed)},
+		"Power supply | Failure":                 {"", sensor(bmcsim.Supply(2), bmcsim.SupplyFailed)},
 		"Power supply | Redundancy lost":         {"", sensor(bmcsim.PowerRedundancy, bmcsim.RedundancyLost)},
 	}
 	manual, err := os.ReadFile("../../../docs/guides/hardware.md")

@@ -18,9 +18,9 @@ func TestSilenceRevealsTheNextFaultOfItsCheck(t *testing.T) {
 		check, silenced, next string
 		cause                 func(gpuServer)
 	}{
-		{"bmc", "FanFailed", "PowerSupplyFailed", func(s gpuServer) {
+		{"bmc", "FanFailed", "PowerRedundancyLost", func(s gpuServer) {
 			bmc := bmcsim.ForTest(s.t, s.Dir)
-			for sensor, to := range map[bmcsim.Sensor]bmcsim.Reading{bmcsim.Fan(3): bmcsim.FanTooSlow, bmcsim.Supply(2): bmcsim.SupplyFailed} {
+			for sensor, to := range map[bmcsim.Sensor]bmcsim.Reading{bmcsim.Fan(3): bmcsim.FanTooSlow, bmcsim.Fan(4): bmcsim.FanTooSlow, bmcsim.Supply(2): bmcsim.SupplyFailed} {
 				if err := bmc.Set(sensor, to); err != nil {
 					s.t.Fatal(err)
 				}

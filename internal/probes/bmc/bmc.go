@@ -193,7 +193,10 @@ func (p *probe) describeFaults() (r health.Result, found bool) {
 	all := append(urgent, information...)
 	var clauses []string
 	for _, one := range all {
-		clauses = append(clauses, one.Message)
+		namesPart := func(other health.Result) bool { return other.Reason == one.Reason && other.Codes == "" }
+		if isExplained := one.Codes != "" && slices.ContainsFunc(urgent, namesPart); !isExplained {
+			clauses = append(clauses, one.Message)
+		}
 	}
 	r = health.First(all...)
 	r.Message = strings.Join(clauses, "; ")

@@ -139,8 +139,9 @@ func hardwareRows(hardware *gpuserver.Server) []row {
 			}
 			return nil
 		}},
-		{name: "fan stopped", node: node, condition: condition, slowBudget: "none", set: func(_ context.Context, broken bool) error {
-			return hardware.BMC.Set(bmcsim.Fan(3), map[bool]bmcsim.Reading{true: bmcsim.FanStopped, false: bmcsim.FanRunning}[broken])
+		{name: "two fans stopped", node: node, condition: condition, slowBudget: "none", set: func(_ context.Context, broken bool) error {
+			reading := map[bool]bmcsim.Reading{true: bmcsim.FanStopped, false: bmcsim.FanRunning}[broken]
+			return errors.Join(hardware.BMC.Set(bmcsim.Fan(3), reading), hardware.BMC.Set(bmcsim.Fan(4), reading))
 		}},
 	}
 }

@@ -77,6 +77,7 @@ func (h *hardware) expectOneHandover(t *testing.T) {
 func (h *hardware) defaultPod(t *testing.T) {
 	h.expect(t, "bmc", "ok", "OK")
 	must.NoError(t, h.bmc.Set(bmcsim.Supply(2), bmcsim.SupplyFailed))
+	must.NoError(t, h.bmc.Set(bmcsim.Supply(3), bmcsim.SupplyFailed|bmcsim.SupplyInputLost))
 	await.Within(waitTimeout).For(t, "the condition", h.cluster.Says(nodeName, "fettle.dev/NoServiceNeeded", corev1.ConditionFalse, "PowerSupplyFailed"))
 	h.expectOneHandover(t)
 }
@@ -87,7 +88,6 @@ func (h *hardware) privilegedPod(t *testing.T) {
 	h.cluster.kubectl(t, "label", "node", nodeName, "nvidia.com/gpu.present=true")
 	await.Within(waitTimeout).For(t, "the first pod to stop", h.succeeds("test ! -e /proc/"+pid))
 	must.NoError(t, h.bmc.Set(bmcsim.Supply(2), bmcsim.SupplyOK))
-	must.NoError(t, h.bmc.Set(bmcsim.Supply(3), bmcsim.SupplyFailed|bmcsim.SupplyInputLost))
 	h.expect(t, "bmc", "degraded", "PowerInputLost")
 	await.Within(waitTimeout).For(t, "the condition", h.cluster.Says(nodeName, "fettle.dev/NoServiceNeeded", corev1.ConditionTrue, "OK"))
 	h.expectOneHandover(t)
@@ -115,11 +115,11 @@ func (h *hardware) lateDriver(t *testing.T) {
 
 func (h *hardware) hungBMC(t *testing.T) {
 	must.NoError(t, h.bmc.Set(bmcsim.Fan(3), bmcsim.FanStopped))
-	h.expect(t, "bmc", "degraded", "FanFailed")
-	h.run(t, "nodeagent check bmc | grep 'FanFailed.*FAN3'")
+	h.expect(t, "bmc", "degraded", "FanRedundancyLost")
+	h.run(t, "nodeagent check bmc | grep 'FanRedundancyLost.*FAN3'")
 	h.bmc.Hang()
 	await.Within(waitTimeout).For(t, "a scan to fail", h.succeeds("nodeagent status --output=json | grep 'last known state'"))
-	must.NoError(t, h.hasVerdict("bmc", "degraded", "FanFailed")(t.Context()))
+	must.NoError(t, h.hasVerdict("bmc", "degraded", "FanRedundancyLost")(t.Context()))
 	h.run(t, "nodeagent check bmc | grep BMCUnreadable")
 	h.bmc.Resume()
 	must.NoError(t, h.bmc.Set(bmcsim.Fan(3), bmcsim.FanRunning))
