@@ -163,10 +163,10 @@ bench-availability: ## Benchmark in simulated time how soon nodes with protected
 	@go test ./test/bench/availability -vet=off -count=1 -timeout=30m -v -run=TestAvailability -full
 
 .PHONY: bench-year
-bench-year: ## Compare the GPU hours that a fault trace costs with and without repair. TRACE=FILE, or else a generated month; NODES=400 SEED=1; DAYS=90, LOG=FILE, CHART=FILE. One run: FLEET=16, MODE=DryRun, DELAY=8h.
+bench-year: ## Compare the GPU hours that a fault trace costs with and without repair. TRACE=FILE, or else a generated month; NODES=400 SEED=1; DAYS=90, LOG=FILE, CHART=FILE. One run: FLEET=16, MODE=DryRun.
 	@go test -c -vet=off -o bin/bench-year ./test/bench/year
 	@bin/bench-year -full -trace "$(TRACE)" -nodes "$(or $(NODES),0)" -seed "$(or $(SEED),1)" -log "$(LOG)" \
-		-fleet "$(or $(FLEET),0)" -mode "$(MODE)" -delay "$(DELAY)" -chart "$(CHART)" -days "$(or $(DAYS),0)"
+		-fleet "$(or $(FLEET),0)" -mode "$(MODE)" -chart "$(CHART)" -days "$(or $(DAYS),0)"
 
 .PHONY: bench-repair
 bench-repair: controlplane ## Benchmark simultaneous repairs against a bare loop. NODES=1000 FAULTS=200 ROUNDS=3; PPROF=127.0.0.1:6060.

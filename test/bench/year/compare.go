@@ -5,7 +5,6 @@ import (
 	"io"
 	"math"
 	"strings"
-	"time"
 )
 
 // result is one row of the comparison.
@@ -22,21 +21,13 @@ type result struct {
 	nodeHours float64
 }
 
-// comparison returns the runs to compare: Fettle and a dry run, each with fast and with slow people. The first is Fettle's with the
-// short delay.
-func (s scenario) comparison() (runs []scenario) {
-	for _, delay := range []time.Duration{shortDelay, longDelay} {
-		for _, m := range []mode{automatic, dryRun} {
-			run := s
-			run.mode = m
-			run.delay = delay
-			if len(runs) > 0 {
-				run.log = io.Discard
-			}
-			runs = append(runs, run)
-		}
-	}
-	return runs
+// comparison returns the runs to compare. Only the first has a log.
+func (s scenario) comparison() []scenario {
+	s.mode = automatic
+	byHand := s
+	byHand.mode = dryRun
+	byHand.log = io.Discard
+	return []scenario{s, byHand}
 }
 
 func (s scenario) resultOf(got *score) result {

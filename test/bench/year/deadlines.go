@@ -7,6 +7,8 @@ import (
 )
 
 const (
+	// closingTime is how soon a faulty node must be tainted or cordoned.
+	closingTime = 15 * time.Minute
 	// ticketTime is how soon a node that needs a part must be listed, after the report and the end of its job.
 	ticketTime = 2 * time.Hour
 	// returnTime is how soon a cured node must be open.
@@ -28,7 +30,7 @@ func (m *machine) judgeNewJob() {
 			m.r.score.of(f.faultType).badReturns++
 			m.miss("badReturns", "took a job after a failed replacement for "+f.finalReason())
 		}
-		if f.reported && !f.inStorm && m.r.now() > f.judgedFrom+keepOffTime && !f.leftOpen {
+		if f.reported && !f.inStorm && m.r.now() > f.judgedFrom+closingTime && !f.leftOpen {
 			f.leftOpen = true
 			m.r.score.of(f.faultType).openFaults++
 			m.miss("openFaults", "took a job with "+f.finalReason())

@@ -36,7 +36,7 @@ type fault struct {
 	ordered, rebootedByHand bool
 	partArrives             time.Duration
 	// These are true once the score has them.
-	keptOff, badReturn, leftOpen, lateTicket bool
+	badReturn, leftOpen, lateTicket bool
 }
 
 // needsPart reports whether only the technician ends the fault.

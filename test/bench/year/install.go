@@ -79,14 +79,9 @@ func (r *replay) adapt(rule *fettlev1alpha1.RepairRule, overrides map[string]fet
 	if override, found := overrides[rule.Name]; found {
 		rule.Verify = override.Verify
 	}
-	reboot := slices.IndexFunc(rule.Steps, func(s fettlev1alpha1.MaintenanceStep) bool { return s.Reboot != nil })
-	if reboot < 0 {
-		return
-	}
-	for _, when := range rule.When {
-		r.rebootsFor.Insert(when.Reasons...)
-	}
-	if r.mode == noReboots {
-		rule.Steps[reboot] = fettlev1alpha1.MaintenanceStep{Quarantine: &fettlev1alpha1.EmptyStep{}}
+	if slices.ContainsFunc(rule.Steps, func(s fettlev1alpha1.MaintenanceStep) bool { return s.Reboot != nil }) {
+		for _, when := range rule.When {
+			r.rebootsFor.Insert(when.Reasons...)
+		}
 	}
 }

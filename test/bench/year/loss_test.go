@@ -64,14 +64,13 @@ func TestLosses(t *testing.T) {
 		hours float64
 		want  counts
 	}{
-		"Fettle reboots at once":         {scenario{faults: []fault{transient}, delay: longDelay}, toWaiting, 0.2, counts{}},
-		"a person reboots after a delay": {scenario{faults: []fault{transient}, delay: longDelay, mode: dryRun}, toWaiting, 8.7, counts{manualReboots: 1}},
-		"a quarantine needs a part":      {scenario{faults: []fault{transient}, mode: noReboots}, toParts, 24.7, counts{visits: 1, parts: 1}},
+		"Fettle reboots at once":         {scenario{faults: []fault{transient}}, toWaiting, 0.2, counts{}},
+		"a person reboots after a delay": {scenario{faults: []fault{transient}, mode: dryRun}, toWaiting, 0.95, counts{manualReboots: 1}},
 		"a part is ordered when its ticket is read": {
-			scenario{faults: []fault{on(0, lostGPU, hour, 5*hour)}, delay: longDelay}, toWaiting, 8.5, counts{visits: 1, parts: 1},
+			scenario{faults: []fault{on(0, lostGPU, hour, 5*hour)}}, toWaiting, 0.75, counts{visits: 1, parts: 1},
 		},
 		"a part takes as long as in the trace": {
-			scenario{faults: []fault{on(0, lostGPU, hour, 5*hour)}, delay: longDelay}, toParts, 4.7, counts{visits: 1, parts: 1},
+			scenario{faults: []fault{on(0, lostGPU, hour, 5*hour)}}, toParts, 4.7, counts{visits: 1, parts: 1},
 		},
 		"a job makes no progress on a hidden fault": {scenario{faults: []fault{hidden}}, toWaiting, 2.5, counts{visits: 1, parts: 1}},
 		"the GPU test finds it sooner":              {scenario{faults: []fault{hidden}, mode: gpuTest}, toWaiting, 0.8, counts{visits: 1, parts: 1}},
@@ -79,7 +78,7 @@ func TestLosses(t *testing.T) {
 			scenario{faults: []fault{on(0, outage, 2*hour, 3*hour)}, nodes: 4, operate: oneJob(day)}, toJobs, 4 * 52.0 / 60, counts{},
 		},
 		"a ticket ends a job that hangs on a dead link": {
-			scenario{faults: []fault{hanging}, nodes: 4, delay: shortDelay, operate: oneJob(month)}, toWaiting, 1.3, counts{visits: 1, parts: 1},
+			scenario{faults: []fault{hanging}, nodes: 4, operate: oneJob(month)}, toWaiting, 1.3, counts{visits: 1, parts: 1},
 		},
 		"a broken GPU costs its neighbours their jobs": {
 			scenario{faults: []fault{on(sharedNode, lostGPU, hour, 5*hour)}}, toClosing, 0.75 * 5, counts{visits: 1, parts: 1, jobsEvicted: 3},

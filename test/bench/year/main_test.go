@@ -21,8 +21,7 @@ var (
 	traceFile = flag.String("trace", "", "file with the fault trace; without it, a month is generated")
 	nodeCount = flag.Int("nodes", 0, "number of nodes; the default is 400, or the servers in the trace if they are more")
 	fleetSize = flag.Int("fleet", 0, "replay the nodes as separate fleets of this size")
-	modeName  = flag.String("mode", "", "replay only this set-up: Automatic, DryRun, GPUTest, NoReboots or Rollouts")
-	delay     = flag.String("delay", "", "replay only with this time until people read a ticket")
+	modeName  = flag.String("mode", "", "replay only this set-up: Automatic, DryRun, GPUTest or Rollouts")
 	chartFile = flag.String("chart", "", "file that gets the comparison as an SVG image")
 	seed      = flag.Uint64("seed", 1, "seed of the jobs, the failed replacements and the generated month")
 	logFile   = flag.String("log", "", "file that gets the events of each node")
@@ -60,7 +59,7 @@ func runBenchmark(m *testing.M) error {
 			return fmt.Errorf("LOG: %w", err)
 		}
 	}
-	if runs, err = base.configure(*fleetSize, mode(*modeName), *delay); err != nil {
+	if runs, err = base.configure(*fleetSize, mode(*modeName)); err != nil {
 		return err
 	}
 	if _, err := os.Stat(filepath.Dir(*chartFile)); err != nil {
@@ -100,22 +99,18 @@ func report(base scenario) error {
 	return nil
 }
 
-// configure returns the runs that the settings ask for. Any of them selects a single run instead of the comparison.
-func (s scenario) configure(fleetSize int, m mode, delay string) ([]scenario, error) {
+// configure returns the runs that the settings ask for. Either of them selects a single run instead of the comparison.
+func (s scenario) configure(fleetSize int, m mode) ([]scenario, error) {
 	if fleetSize < 0 || fleetSize > s.nodes {
 		return nil, fmt.Errorf("FLEET must be from 1 to the %d nodes, not %d", s.nodes, fleetSize)
 	}
 	s.fleetSize = cmp.Or(fleetSize, s.nodes)
-	if fleetSize == 0 && m == "" && delay == "" {
+	if fleetSize == 0 && m == "" {
 		return s.comparison(), nil
 	}
 	s.mode = cmp.Or(m, automatic)
 	if modeNames[s.mode] == "" {
 		return nil, fmt.Errorf("MODE must be one of %v, not %q", slices.Sorted(maps.Keys(modeNames)), m)
-	}
-	var err error
-	if s.delay, err = time.ParseDuration(cmp.Or(delay, shortDelay.String())); err != nil || s.delay < 0 || s.delay > month {
-		return nil, fmt.Errorf("DELAY must be a duration of at most 720h, such as 15m or 8h, not %q", delay)
 	}
 	return []scenario{s}, nil
 }

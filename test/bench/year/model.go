@@ -31,8 +31,8 @@ const (
 	// faultsPerFalseAlarm counts the faults that close a node.
 	faultsPerFalseAlarm = 20
 
-	// People read a ticket after one of these delays.
-	shortDelay, longDelay = 15 * time.Minute, 8 * time.Hour
+	// readingTime is how long people take to read a ticket.
+	readingTime = 15 * time.Minute
 	// deliveryTime is how long a part takes if the trace does not tell.
 	deliveryTime = day
 	// swapTime is how long a replacement takes, and releaseTime how long the technician then waits for the checks.

@@ -57,6 +57,11 @@ func (r *replay) mergePatch(o client.Object, name, patch string) {
 	must.NoError(r.t, r.Patch(r.t.Context(), o, client.RawPatch(types.MergePatchType, []byte(patch))))
 }
 
+// hideTicket makes another controller work on the first node, which then gets no ticket.
+func hideTicket(r *replay) {
+	r.mergePatch(&corev1.Node{}, r.machines[0].name, `{"metadata":{"labels":{"nvidia.com/mig.config.state":"pending"}}}`)
+}
+
 func withoutRules(r *replay) {
 	for _, rule := range memapi.Stored[*readinessv1alpha1.NodeReadinessRule](r.API) {
 		must.NoError(r.t, r.Delete(r.t.Context(), rule.DeepCopy()))
@@ -72,10 +77,10 @@ func TestReplayOfOddFaults(t *testing.T) {
 		on(3, outage, 9*day, 10*day),
 		on(4, lostGPU, 11*day, never),
 	}}).summary()
-	if math.Abs(got.ExposedShare-0.1) > 0.001 || got.HealthyShareOut > 0.0001 {
-		t.Errorf("got %+v, want one of ten faulty days exposed, and almost no idle time", got)
+	if got.HealthyShareOut > 0.0001 {
+		t.Errorf("got %+v, want almost no idle time", got)
 	}
-	if want := (summary{KeptOff: 3, ExposedShare: got.ExposedShare, HealthyShareOut: got.HealthyShareOut}); got != want {
+	if want := (summary{HealthyShareOut: got.HealthyShareOut}); got != want {
 		t.Errorf("got %+v, want %+v", got, want)
 	}
 }
@@ -101,9 +106,6 @@ func TestOutcomes(t *testing.T) {
 	}
 	cordon := func(r *replay) {
 		r.at(hour, func() { r.mergePatch(&corev1.Node{}, r.machines[0].name, `{"spec":{"unschedulable":true}}`) })
-	}
-	hideTicket := func(r *replay) { // a node that another controller works on gets none
-		r.mergePatch(&corev1.Node{}, r.machines[0].name, `{"metadata":{"labels":{"nvidia.com/mig.config.state":"pending"}}}`)
 	}
 	unnoticed := func(r *replay) {
 		hideTicket(r)
@@ -169,7 +171,10 @@ func TestHungJobBlocksAllItsNodes(t *testing.T) {
 	for hangs, want := range map[bool]float64{true: 4 * 23, false: 0} {
 		f := on(0, lostGPU, time.Hour, never)
 		f.hangsJobs = hangs
-		s := smallReplay(t, scenario{nodes: 4, length: day, mode: dryRun, delay: day, faults: []fault{f}, operate: oneJob(day)})
+		s := smallReplay(t, scenario{nodes: 4, length: day, mode: dryRun, faults: []fault{f}, operate: func(r *replay) {
+			hideTicket(r)
+			oneJob(day)(r)
+		}})
 		if math.Abs(s.hung-want) > 1 {
 			t.Errorf("hangs=%t: got %.1f node-hours with a broken job, want %.0f", hangs, s.hung, want)
 		}
@@ -233,11 +238,11 @@ func TestSkippingChangesNoResult(t *testing.T) {
 	s.skipsNothing = true
 	exact := smallReplay(t, s).total()
 	const tolerance = 2.0 / 60 // hours
-	counts := func(t tally) [6]int {
-		return [6]int{t.keptOff, t.jobsEvicted, t.badReturns, t.openFaults, t.lateTickets, t.lateReturns}
+	counts := func(t tally) [5]int {
+		return [5]int{t.jobsEvicted, t.badReturns, t.openFaults, t.lateTickets, t.lateReturns}
 	}
 	sameCounts := counts(fast) == counts(exact)
-	if !sameCounts || math.Abs(fast.exposed-exact.exposed) > tolerance || math.Abs(fast.healthyOut-exact.healthyOut) > tolerance {
+	if !sameCounts || math.Abs(fast.lost.sum()-exact.lost.sum()) > tolerance || math.Abs(fast.healthyOut-exact.healthyOut) > tolerance {
 		t.Errorf("got %+v with skipping, and %+v without", fast, exact)
 	}
 }

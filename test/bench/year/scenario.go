@@ -19,14 +19,12 @@ const (
 	dryRun mode = "DryRun"
 	// gpuTest adds the guide's optional test before a node returns.
 	gpuTest mode = "GPUTest"
-	// noReboots replaces each reboot of the policy by a quarantine.
-	noReboots mode = "NoReboots"
 	// withRollouts adds a rollout each month. The other modes have none, because one takes as long to simulate as months of faults.
 	withRollouts mode = "Rollouts"
 )
 
 var modeNames = map[mode]string{
-	automatic: "Fettle", dryRun: "Taints and tickets", gpuTest: "Fettle with a GPU test", noReboots: "Fettle without reboots", withRollouts: "Fettle with rollouts",
+	automatic: "Fettle", dryRun: "Taints and tickets", gpuTest: "Fettle with a GPU test", withRollouts: "Fettle with rollouts",
 }
 
 // scenario is the input of a replay.
@@ -36,9 +34,7 @@ type scenario struct {
 	// fleetSize divides the nodes into separate clusters. With 0, there is one.
 	fleetSize int
 	// mode is automatic by default.
-	mode mode
-	// delay is how long people take to read a ticket.
-	delay  time.Duration
+	mode   mode
 	seed   uint64
 	length time.Duration
 	// operate schedules what the operator does in each cluster. It may be nil.
@@ -51,13 +47,7 @@ type scenario struct {
 
 func (s scenario) nodeHours() float64 { return float64(s.nodes) * s.length.Hours() }
 
-func (s scenario) name() string {
-	delay := fmt.Sprintf("%.4g min", s.delay.Minutes())
-	if s.delay%time.Hour == 0 {
-		delay = fmt.Sprintf("%g h", s.delay.Hours())
-	}
-	return fmt.Sprintf("%s, people in %s", modeNames[cmp.Or(s.mode, automatic)], delay)
-}
+func (s scenario) name() string { return modeNames[cmp.Or(s.mode, automatic)] }
 
 // run replays one fleet after the other, and adds up their results.
 func (s scenario) run(t *testing.T) *score {

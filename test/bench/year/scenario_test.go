@@ -24,20 +24,16 @@ func TestSettings(t *testing.T) {
 	for name, c := range map[string]struct {
 		fleetSize int
 		mode      mode
-		delay     string
 		runs      int
 	}{
-		"none":                   {runs: 4},
-		"small fleets":           {fleetSize: 4, runs: 1},
-		"a mode":                 {mode: dryRun, runs: 1},
-		"a delay":                {delay: "2h", runs: 1},
-		"a negative size":        {fleetSize: -1},
-		"more than all nodes":    {fleetSize: 9},
-		"a mode in lower case":   {mode: "dryrun"},
-		"a delay without a unit": {delay: "15"},
-		"a negative delay":       {delay: "-1h"},
+		"none":                 {runs: 2},
+		"small fleets":         {fleetSize: 4, runs: 1},
+		"a mode":               {mode: dryRun, runs: 1},
+		"a negative size":      {fleetSize: -1},
+		"more than all nodes":  {fleetSize: 9},
+		"a mode in lower case": {mode: "dryrun"},
 	} {
-		got, err := scenario{nodes: 8}.configure(c.fleetSize, c.mode, c.delay)
+		got, err := scenario{nodes: 8}.configure(c.fleetSize, c.mode)
 		if len(got) != c.runs || (err == nil) != (c.runs > 0) {
 			t.Errorf("%s: got %d runs and %v, want %d", name, len(got), err, c.runs)
 		}

@@ -5,9 +5,6 @@ import (
 	"time"
 )
 
-// keepOffTime is how soon a faulty node must be tainted or cordoned.
-const keepOffTime = 15 * time.Minute
-
 // nodeState is what the cluster shows of a node.
 type nodeState struct {
 	ready, tainted, cordoned bool
@@ -16,15 +13,12 @@ type nodeState struct {
 	hasJob   bool
 }
 
-func (s nodeState) isKeptOff() bool { return s.tainted || s.cordoned }
-
-func (s nodeState) isOpen() bool { return s.ready && !s.isKeptOff() }
+func (s nodeState) isOpen() bool { return s.ready && !s.tainted && !s.cordoned }
 
 // tally has the results for one type of fault. Its times are in node-hours.
 type tally struct {
-	faults, keptOff, jobsEvicted, badReturns int
-	openFaults, lateTickets, lateReturns     int
-	faulty, exposed                          float64
+	faults, jobsEvicted, badReturns      int
+	openFaults, lateTickets, lateReturns int
 	// healthyOut is the idle time of healthy nodes whose last fault had this type.
 	healthyOut float64
 	// lost is the time of the nodes whose last fault had this type. It leaves out lost work.
@@ -72,22 +66,11 @@ func (s *score) add(state nodeState, faults []*fault, from, to time.Duration) {
 	if from == to {
 		return
 	}
-	var oldest *fault
-	var down, uncured bool
+	var inTrace, uncured bool
 	for _, f := range faults {
-		inTime := f.isHardware() && from <= f.start+keepOffTime
-		if inTime && state.isKeptOff() && !f.keptOff {
-			f.keptOff = true
-			s.of(f.faultType).keptOff++
-		}
-		switch {
-		case f.isFalseAlarm():
-		case from >= f.end:
+		if !f.isFalseAlarm() {
+			inTrace = inTrace || from < f.end
 			uncured = uncured || f.present
-		case !f.isHardware():
-			down = true
-		case oldest == nil:
-			oldest = f
 		}
 	}
 	hours := (to - from).Hours()
@@ -95,12 +78,7 @@ func (s *score) add(state nodeState, faults []*fault, from, to time.Duration) {
 		s.storm += hours
 	}
 	switch {
-	case down:
-	case oldest != nil:
-		s.of(oldest.faultType).faulty += hours
-		if state.isOpen() {
-			s.of(oldest.faultType).exposed += hours
-		}
+	case inTrace:
 	case uncured:
 		s.overdue += hours
 	default:
@@ -122,14 +100,11 @@ func (s *score) addHealthy(state nodeState, faults []*fault, hours float64) {
 func (s *score) total() (sum tally) {
 	for _, t := range s.byType {
 		sum.faults += t.faults
-		sum.keptOff += t.keptOff
 		sum.jobsEvicted += t.jobsEvicted
 		sum.badReturns += t.badReturns
 		sum.openFaults += t.openFaults
 		sum.lateTickets += t.lateTickets
 		sum.lateReturns += t.lateReturns
-		sum.faulty += t.faulty
-		sum.exposed += t.exposed
 		sum.healthyOut += t.healthyOut
 		for c, hours := range t.lost {
 			sum.lost[c] += hours

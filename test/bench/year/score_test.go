@@ -12,7 +12,6 @@ func TestScoreOfOneHour(t *testing.T) {
 		return &fault{incident: incident{faultType: t, start: from - age, end: never}, present: true}
 	}
 	ended := incident{faultType: fan, end: from}
-	open := nodeState{ready: true}
 	tainted := nodeState{ready: true, tainted: true}
 	for name, c := range map[string]struct {
 		state   nodeState
@@ -20,10 +19,7 @@ func TestScoreOfOneHour(t *testing.T) {
 		want    tally
 		healthy float64
 	}{
-		"faulty and open":             {open, []*fault{lasting(fan, 0)}, tally{faulty: 1, exposed: 1}, 0},
-		"two faults count once":       {open, []*fault{lasting(fan, 0), lasting(lostGPU, 0)}, tally{faulty: 1, exposed: 1}, 0},
-		"tainted in time":             {tainted, []*fault{lasting(fan, keepOffTime)}, tally{faulty: 1, keptOff: 1}, 0},
-		"tainted late":                {tainted, []*fault{lasting(fan, keepOffTime+time.Second)}, tally{faulty: 1}, 0},
+		"faulty and tainted":          {tainted, []*fault{lasting(fan, 0)}, tally{}, 0},
 		"down for another event":      {tainted, []*fault{lasting(fan, day), lasting(outage, 0)}, tally{}, 0},
 		"waiting for a second part":   {tainted, []*fault{{incident: ended, present: true}}, tally{}, 0},
 		"healthy and tainted":         {tainted, []*fault{{incident: ended}}, tally{healthyOut: 1}, 1},
@@ -42,13 +38,13 @@ func TestScoreOfOneHour(t *testing.T) {
 
 func TestReportEndsWithTheSummary(t *testing.T) {
 	s := score{halts: 1}
-	*s.of(hardware("Pump", "Leak\x1b[2J")) = tally{faults: 3, keptOff: 2, faulty: 4, exposed: 1, openFaults: 3, lateTickets: 4, lateReturns: 5}
+	*s.of(hardware("Pump", "Leak\x1b[2J")) = tally{faults: 3, openFaults: 3, lateTickets: 4, lateReturns: 5}
 	own := result{Name: "a", Visits: 6, lost: losses{toParts: 1, toJobs: 1}, nodeHours: 300}
 	var out strings.Builder
 	if err := s.print(&out, own, []result{own}); err != nil {
 		t.Fatal(err)
 	}
-	const want = "\n" + `{"keptOff":2,"exposedShare":0.25,"halts":1,"rolloutsUnfinished":0,"jobsEvicted":0,"badReturns":0,"healthyShareOut":0,` +
+	const want = "\n" + `{"halts":1,"rolloutsUnfinished":0,"jobsEvicted":0,"badReturns":0,"healthyShareOut":0,` +
 		`"openFaults":3,"lateTickets":4,"lateReturns":5,"lostPer1000":6.67,"visits":6,` +
 		`"comparison":[{"name":"a","lostPer1000":6.67,"visits":6,"parts":0,"manualReboots":0,"jobsEvicted":0}]}` + "\n"
 	if got := out.String(); !strings.HasSuffix(got, want) || !strings.Contains(got, `Pump: Leak\x1b[2J`) {

@@ -12,7 +12,7 @@ import (
 	"github.com/fettle-dev/fettle/test/must"
 )
 
-// roundTime is how often the replay reads the ticket list. People react after the scenario's delay.
+// roundTime is how often the replay reads the ticket list. People react after readingTime.
 const roundTime = 5 * time.Minute
 
 // visit is the technician's record of a node, for as long as it is listed.
@@ -62,7 +62,7 @@ func (m *machine) mayNeedVisit() bool {
 	return m.visit != nil || m.isWithheld()
 }
 
-// attend reads the ticket when its delay is over, and replaces the parts that have arrived, as far as the ticket allows it.
+// attend reads the ticket after readingTime, and replaces the parts that have arrived, as far as the ticket allows it.
 func (m *machine) attend(ticket *tickets.Ticket) {
 	now := m.r.now()
 	var ready []*fault
@@ -100,7 +100,7 @@ func (m *machine) read(f *fault) {
 	if _, listed := m.visit.listed[f]; !listed {
 		m.visit.listed[f] = m.r.now()
 	}
-	if m.r.now() < m.visit.listed[f]+m.r.delay || m.rebooting {
+	if m.r.now() < m.visit.listed[f]+readingTime || m.rebooting {
 		return
 	}
 	for _, s := range m.seats {
