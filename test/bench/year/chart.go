@@ -8,7 +8,8 @@ import (
 
 // causeColors are from the palette of Okabe and Ito, which colour-blind readers can tell apart.
 var causeColors = [causes]string{
-	toOutages: "#999999", toParts: "#0072b2", toWaiting: "#d55e00", toClosing: "#56b4e9", toJobs: "#e69f00", toReturns: "#009e73",
+	toOutages: "#999999", toParts: "#0072b2", toWaiting: "#d55e00", toClosing: "#56b4e9",
+	toSlowness: "#cc79a7", toJobs: "#e69f00", toReturns: "#009e73",
 }
 
 // drawChart returns an SVG image with a bar for each result. All bars start at zero.
@@ -19,9 +20,10 @@ func drawChart(subtitle string, results []result) string {
 		visitsEnd, rebootsEnd   = 710, width - margin
 		top, rowHeight, barSize = 72, 30, 20
 		legendColumns           = 3
+		legendRows              = (int(causes) + legendColumns - 1) / legendColumns
 	)
 	legendTop := top + rowHeight*len(results) + margin
-	height := legendTop + 2*barSize + margin/2
+	height := legendTop + legendRows*barSize
 	var b strings.Builder
 	text := func(x float64, y int, attributes string, content any) {
 		fmt.Fprintf(&b, `<text x="%.1f" y="%d" %s>%s</text>`+"\n", x, y, attributes, html.EscapeString(fmt.Sprint(content)))

@@ -15,7 +15,9 @@ type result struct {
 	Visits        int     `json:"visits"`
 	Parts         int     `json:"parts"`
 	ManualReboots int     `json:"manualReboots"`
-	JobsEvicted   int     `json:"jobsEvicted"`
+	// JobsEvicted leaves out the sound jobs in EvictedForFalseAlarms.
+	JobsEvicted           int `json:"jobsEvicted"`
+	EvictedForFalseAlarms int `json:"evictedForFalseAlarms"`
 
 	lost      losses
 	nodeHours float64
@@ -24,16 +26,17 @@ type result struct {
 // comparison returns the runs to compare. Only the first has a log.
 func (s scenario) comparison() []scenario {
 	s.mode = automatic
-	byHand := s
+	quiet := s
+	quiet.log = io.Discard
+	byHand := quiet
 	byHand.mode = dryRun
-	byHand.log = io.Discard
-	return []scenario{s, byHand}
+	return []scenario{s, byHand, quiet.withFastParts()}
 }
 
 func (s scenario) resultOf(got *score) result {
 	return result{
 		Name: s.name(), Visits: got.visits, Parts: got.replacements, ManualReboots: got.manualReboots, JobsEvicted: got.total().jobsEvicted,
-		lost: got.lost, nodeHours: s.nodeHours(),
+		EvictedForFalseAlarms: got.evictedForFalseAlarms, lost: got.lost, nodeHours: s.nodeHours(),
 	}
 }
 
@@ -53,9 +56,9 @@ func printResults(w io.Writer, results []result) {
 		}
 		fmt.Fprintln(w)
 	}
-	fmt.Fprintln(w, "\nRUN\tGPU HOURS LOST PER 1,000\tVISITS\tPARTS\tREBOOTS BY HAND\tSOUND JOBS EVICTED")
+	fmt.Fprintln(w, "\nRUN\tGPU HOURS LOST PER 1,000\tVISITS\tPARTS\tREBOOTS BY HAND\tSOUND JOBS EVICTED FOR A FAULT\tFOR A FALSE ALARM")
 	for _, r := range results {
-		fmt.Fprintf(w, "%s\t%.2f\t%d\t%d\t%d\t%d\n", r.Name, r.rounded().LostPer1000, r.Visits, r.Parts, r.ManualReboots, r.JobsEvicted)
+		fmt.Fprintf(w, "%s\t%.2f\t%d\t%d\t%d\t%d\t%d\n", r.Name, r.rounded().LostPer1000, r.Visits, r.Parts, r.ManualReboots, r.JobsEvicted, r.EvictedForFalseAlarms)
 	}
 	fmt.Fprintln(w)
 }

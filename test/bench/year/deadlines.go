@@ -9,7 +9,7 @@ import (
 const (
 	// closingTime is how soon a faulty node must be tainted or cordoned.
 	closingTime = 15 * time.Minute
-	// ticketTime is how soon a node that needs a part must be listed, after the report and the end of its job.
+	// ticketTime is how soon a node that needs a part must be listed, after the report and the end of the job that it waits for.
 	ticketTime = 2 * time.Hour
 	// returnTime is how soon a cured node must be open.
 	returnTime = 8 * time.Hour
@@ -30,7 +30,7 @@ func (m *machine) judgeNewJob() {
 			m.r.score.of(f.faultType).badReturns++
 			m.miss("badReturns", "took a job after a failed replacement for "+f.finalReason())
 		}
-		if f.reported && !f.inStorm && m.r.now() > f.judgedFrom+closingTime && !f.leftOpen {
+		if f.reported && f.stopsJobs() && !f.inStorm && m.r.now() > f.judgedFrom+closingTime && !f.leftOpen {
 			f.leftOpen = true
 			m.r.score.of(f.faultType).openFaults++
 			m.miss("openFaults", "took a job with "+f.finalReason())
@@ -45,7 +45,7 @@ func (m *machine) expectTickets() {
 		switch needed := deadBoard || f.reported && !f.inStorm && f.needsPart(); {
 		case !needed:
 			f.ticketDue = 0
-		case f.ticketDue == 0 && !m.runsSoundJob():
+		case f.ticketDue == 0 && (f.part.isRedundant() || !m.runsSoundJob()):
 			f.ticketDue = m.r.now() + ticketTime
 			m.after(ticketTime, func() { m.judgeTicket(f) })
 		}
@@ -73,7 +73,7 @@ func (m *machine) expectReturn(f *fault) {
 
 // isFaulty reports whether the node has a reason to be out of service.
 func (m *machine) isFaulty() bool {
-	return slices.ContainsFunc(m.faults, func(f *fault) bool { return f.stopsHost() || f.present && f.stopsJobs() })
+	return m.isStopped() || slices.ContainsFunc(m.faults, func(f *fault) bool { return f.present && f.stopsJobs() })
 }
 
 // isWithheld reports whether the node is closed, unless a rollout that waits for its job or updates it explains that.

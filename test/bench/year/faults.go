@@ -25,7 +25,7 @@ type fault struct {
 	present, replaced bool
 	// visible is the time from which the check reports the fault. It is never while the fault waits for load.
 	visible time.Duration
-	// reported is true while the agent reports or must remember a fault that stops jobs. diagnosed stays true when a reboot hides it.
+	// reported is true while the agent reports or must remember a fault that needs a repair. diagnosed stays true when a reboot hides it.
 	reported, diagnosed bool
 	inStorm             bool
 	// judgedFrom is the start of the report, or the end of its last storm.
@@ -40,17 +40,10 @@ type fault struct {
 }
 
 // needsPart reports whether only the technician ends the fault.
-func (f *fault) needsPart() bool { return f.stopsJobs() && !f.endsWithBoot() }
+func (f *fault) needsPart() bool { return f.needsRepair() && !f.endsWithBoot() }
 
 func (f *fault) endsWithBoot() bool {
 	return f.stopsJobs() && f.end-f.start <= transientTime && f.part.needsBoot() && !f.isRemembered()
-}
-
-func (f *fault) partsNeeded() int {
-	if f.needsTwoParts {
-		return 2
-	}
-	return 1
 }
 
 // deliveryTime returns how long the next part takes from its order. The trace has that only for a first part that was needed.
@@ -70,11 +63,34 @@ func (f *fault) isOutage() bool { return !f.isHardware() && !f.isFalseAlarm() ||
 
 func (f *fault) stopsHost() bool { return f.present && f.isOutage() }
 
+// usesSpare reports whether the fault is a failure of one of the redundant parts p.
+func (f *fault) usesSpare(p part) bool { return f.part == p && p.isRedundant() && !f.isFalseAlarm() }
+
+// lacksSpare reports whether so many fans or power supplies have failed that the host stops.
+func (m *machine) lacksSpare() bool {
+	var fans, supplies int
+	for _, f := range m.faults {
+		switch {
+		case !f.present:
+		case f.usesSpare(fanPart):
+			fans++
+		case f.usesSpare(supplyPart):
+			supplies++
+		}
+	}
+	return max(fans, supplies) > spareParts
+}
+
+func (m *machine) isStopped() bool {
+	return slices.ContainsFunc(m.faults, (*fault).stopsHost) || m.lacksSpare()
+}
+
 func (f *fault) isDiagnosed() bool { return f.present && f.diagnosed }
 
-// isReportedBroken reports whether Fettle may evict sound jobs for the fault.
-func (f *fault) isReportedBroken() bool {
-	return f.reported && declared(f.check, f.finalReason()).Class == reasons.Broken
+// allowsEviction reports whether Fettle may evict the job of a seat for the fault.
+func (f *fault) allowsEviction(s *seat) bool {
+	ofOneGPU := f.part == gpu && !f.unnamed
+	return f.reported && declared(f.check, f.finalReason()).Class == reasons.Broken && (!ofOneGPU || s.has(f))
 }
 
 // seat returns the seat of its node that the fault affects.
@@ -123,7 +139,7 @@ func (s *seat) load() {
 
 // end is the end in the trace. For a fault that Fettle must handle, only the way its hours count changes.
 func (m *machine) end(f *fault) {
-	if f.stopsJobs() {
+	if f.needsRepair() {
 		return
 	}
 	m.cure(f)
@@ -136,7 +152,7 @@ func (m *machine) end(f *fault) {
 
 func (m *machine) cure(f *fault) {
 	m.r.logf("%s fault %q ends", m.name, f.name())
-	if f.stopsHost() || f.stopsJobs() {
+	if f.stopsHost() || f.stopsJobs() || m.lacksSpare() {
 		m.availableSince = m.r.now()
 		m.expectReturn(f)
 	}
@@ -146,7 +162,7 @@ func (m *machine) cure(f *fault) {
 
 // updatePower stops or starts the host, as its faults and the technician require.
 func (m *machine) updatePower() {
-	switch off := m.unplugged || slices.ContainsFunc(m.faults, (*fault).stopsHost); {
+	switch off := m.unplugged || m.isStopped(); {
 	case off && !m.off:
 		m.switchOff()
 	case !off && m.off:
@@ -199,9 +215,10 @@ func (m *machine) resetFaults() {
 func (m *machine) report() {
 	ctx := m.r.t.Context()
 	m.breakJobs()
+	m.namePods()
 	failing := m.failingChecks()
 	for _, f := range m.faults {
-		if !m.off && f.stopsJobs() && f.reasonAt(m.r.now()) == f.finalReason() {
+		if !m.off && f.needsRepair() && f.reasonAt(m.r.now()) == f.finalReason() {
 			m.setReported(f, true)
 		}
 		if check, fails := failing[f.check]; fails {
@@ -212,6 +229,23 @@ func (m *machine) report() {
 	}
 	if slices.ContainsFunc(m.faults, func(f *fault) bool { return f.missing != "" }) {
 		m.reportMissing()
+	}
+}
+
+// namePods lets the kubelet name the pod of each GPU while one has a fault. The agent queries it only then.
+func (m *machine) namePods() {
+	if !slices.ContainsFunc(m.faults, func(f *fault) bool { return f.part == gpu && f.reasonAt(m.r.now()) != "" }) {
+		return
+	}
+	for _, s := range m.seats {
+		if s.job == nil || s.named {
+			continue
+		}
+		s.named = true
+		each := gpusPerNode / len(m.seats)
+		for n := range each {
+			must.NoError(m.r.t, m.r.agents.AssignGPU(m.r.t.Context(), m.index, fleet.GPUAddress(s.index*each+n), client.ObjectKeyFromObject(s.pod).String()))
+		}
 	}
 }
 

@@ -7,6 +7,7 @@ import (
 	batchv1 "k8s.io/api/batch/v1"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/fettle-dev/fettle/test/must"
@@ -17,8 +18,12 @@ type job struct {
 	seats             []*seat
 	start, end        time.Duration
 	large, unselected bool
+	// workload names the owner of its pods. A job that starts again keeps it.
+	workload string
 	// broken is true once a fault has stopped its progress, and hung once people can see that.
 	broken, hung bool
+	// slow is true while one of its seats has a fault that slows it.
+	slow bool
 }
 
 // group is the nodes that run large jobs together.
@@ -38,6 +43,8 @@ type seat struct {
 	scheduled bool
 	// pod is that of the job. It outlasts the job while it terminates.
 	pod *corev1.Pod
+	// named is true once the kubelet names the pod.
+	named bool
 }
 
 // seatsOf returns the number of seats of a node, which counts across all fleets. The first shared group is the third.
@@ -82,7 +89,7 @@ func (s *seat) nextJob() *job {
 }
 
 func (r *replay) submit(b booking) *job {
-	j := &job{start: r.now(), unselected: b.unselected}
+	j := &job{start: r.now(), unselected: b.unselected, workload: b.workload}
 	r.endAt(j, b.to)
 	return j
 }
@@ -108,18 +115,21 @@ func (s *seat) startJob() {
 	s.job = s.nextJob()
 	s.job.seats = append(s.job.seats, s)
 	s.pod = s.newPod()
+	s.named = false
 	must.NoError(m.r.t, m.r.Create(m.r.t.Context(), s.pod))
 	m.lastCured = nil
 	m.judgeNewJob()
 	s.load()
 	m.breakJobs()
+	m.namePods()
 }
 
 func (s *seat) newPod() *corev1.Pod {
-	owner := metav1.OwnerReference{APIVersion: "batch/v1", Kind: "Job", Name: "training", UID: "training", Controller: new(true)}
+	name := s.job.workload
+	owner := metav1.OwnerReference{APIVersion: "batch/v1", Kind: "Job", Name: name, UID: types.UID(name), Controller: new(true)}
 	labels := map[string]string{batchv1.JobNameLabel: owner.Name}
 	if s.job.unselected {
-		owner = metav1.OwnerReference{APIVersion: "ray.io/v1", Kind: "RayCluster", Name: "ray", UID: "ray", Controller: new(true)}
+		owner = metav1.OwnerReference{APIVersion: "ray.io/v1", Kind: "RayCluster", Name: name, UID: types.UID(name), Controller: new(true)}
 		labels = nil
 	}
 	return &corev1.Pod{
@@ -149,6 +159,20 @@ func (m *machine) breakJobs() {
 			m.r.endAt(j, now+crashTime)
 		}
 	}
+}
+
+// updateSpeed slows the whole job for as long as one of its seats has a slow link or a hot GPU.
+func (j *job) updateSpeed() {
+	slow := slices.ContainsFunc(j.seats, func(s *seat) bool {
+		return slices.ContainsFunc(s.m.faults, func(f *fault) bool { return f.present && f.slows && s.has(f) })
+	})
+	if slow == j.slow {
+		return
+	}
+	for _, s := range j.seats {
+		s.m.count()
+	}
+	j.slow = slow
 }
 
 // stop ends the progress of a job, and returns the node-hours of its work since the last checkpoint.
@@ -195,11 +219,26 @@ func (s *seat) evict() {
 	case !s.runsSoundJob() || m.r.now() >= s.job.end:
 	case byRollout && s.job.unselected:
 		score.rolloutWork += s.job.stop()
+	case m.hasOnlyFalseAlarm():
+		score.evictedForFalseAlarms++
 	default:
 		score.ofLast(m.faults).jobsEvicted++
 		m.miss("jobsEvicted", "lost a sound job")
 	}
 	s.endJob()
+}
+
+// hasOnlyFalseAlarm reports whether a false alarm closes the node, and no real fault does.
+func (m *machine) hasOnlyFalseAlarm() (only bool) {
+	for _, f := range m.faults {
+		if f.present && f.stopsJobs() {
+			if !f.isFalseAlarm() {
+				return false
+			}
+			only = true
+		}
+	}
+	return only
 }
 
 func (m *machine) evictJobs() {

@@ -67,6 +67,9 @@ func (m *machine) count() {
 			score.lost[cause] += hours
 			score.ofLast(m.faults).lost[cause] += hours
 		}
+		if s.runsSoundJob() && s.job.slow {
+			score.lost[toSlowness] += slowdown * hours
+		}
 		switch {
 		case s.runsSoundJob():
 			m.lastBusy = now
@@ -89,6 +92,9 @@ func (m *machine) change(do func()) {
 	}
 	m.expectTickets()
 	for _, s := range m.seats {
+		if s.job != nil {
+			s.job.updateSpeed()
+		}
 		if s.takesJob() && !s.scheduled {
 			s.scheduled = true
 			m.after(schedulingTime, s.startJob)

@@ -78,14 +78,17 @@ func runBenchmark(m *testing.M) error {
 }
 
 func report(base scenario) error {
-	var results []result
+	var all []result
 	for i, run := range runs {
-		results = append(results, run.resultOf(scores[i]))
+		if i == 0 || run.fastParts {
+			all = append(all, run.bestPossible())
+		}
+		all = append(all, run.resultOf(scores[i]))
 	}
-	all := append([]result{base.bestPossible()}, results...)
+	first := runs[0].resultOf(scores[0])
 	subject := fmt.Sprintf("%d days on %d nodes in fleets of %d, with seed %d.", base.length/day, base.nodes, runs[0].fleetSize, base.seed)
-	fmt.Printf("\n%s The details are for the run %q.\n\n", subject, results[0].Name)
-	if err := scores[0].print(os.Stdout, results[0], all); err != nil || *chartFile == "" {
+	fmt.Printf("\n%s The details are for the run %q.\n\n", subject, first.Name)
+	if err := scores[0].print(os.Stdout, first, all); err != nil || *chartFile == "" {
 		return err
 	}
 	source := "The faults are generated."

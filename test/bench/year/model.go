@@ -21,6 +21,10 @@ const (
 	unselectedOneIn = 10
 	// A job exits crashTime after a fault that halts it has shown. With one in hangsOneIn faults, it stays until its end instead.
 	crashTime, hangsOneIn = time.Minute, 3
+	// slowdown is the share of its work that a whole job loses to a slow link or a hot GPU.
+	slowdown = 0.25
+	// spareParts is how many fans, and how many power supplies, a node can lose. The next failure stops it.
+	spareParts = 1
 
 	// transientTime is the length of the longest fault that a reboot cures.
 	transientTime = time.Hour
@@ -28,13 +32,15 @@ const (
 	errorTime, heatTime = 2 * time.Hour, 5 * time.Minute
 	// These are the odds that an Xid is fatal, and that a first replacement cures nothing.
 	fatalOneIn, failsOneIn = 3, 5
-	// faultsPerFalseAlarm counts the faults that close a node.
+	// faultsPerFalseAlarm counts the faults that need a repair.
 	faultsPerFalseAlarm = 20
 
 	// readingTime is how long people take to read a ticket.
 	readingTime = 15 * time.Minute
 	// deliveryTime is how long a part takes if the trace does not tell.
 	deliveryTime = day
+	// longestDelivery limits the time of each part in the run with fast parts.
+	longestDelivery = 3 * day
 	// swapTime is how long a replacement takes, and releaseTime how long the technician then waits for the checks.
 	swapTime, releaseTime = 40 * time.Minute, 5 * time.Minute
 	// patience is how long the technician waits for a node without a sound job to become safe to switch off.

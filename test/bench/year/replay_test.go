@@ -45,7 +45,7 @@ func on(node int, t faultType, start, end time.Duration) fault {
 func oneJob(length time.Duration) func(*replay) {
 	return func(r *replay) {
 		all := &group{timetable: largeJobs(r.seed, 0)}
-		all.booking = booking{from: -warmUp, to: length}
+		all.booking = booking{from: -warmUp, to: length, workload: "training"}
 		for _, m := range r.machines {
 			m.group = all
 		}
@@ -100,7 +100,14 @@ func TestOutcomes(t *testing.T) {
 	fatal := on(0, hardware("GPU", "GPU xid Error"), hour, 2*hour)
 	fatal.reason = fatalXid
 	machineCheck := on(0, hardware("CPU", "Machine Check Exception ( Uncorrectable )"), hour, 5*hour)
-	fans := []fault{on(0, fan, hour, day), on(1, fan, hour, day), on(2, fan, hour, day), on(3, fan, hour, day)}
+	var flapping []fault // it closes the node, lets jobs finish, and is repaired under them
+	for node := range 4 {
+		f := on(node, deadLink, hour, day)
+		f.reason = "InfiniBandFlapping"
+		f.halts = false
+		flapping = append(flapping, f)
+	}
+	oneFan := []fault{on(0, fan, hour, day)}
 	setPolicy := func(patch string) func(*replay) {
 		return func(r *replay) { r.mergePatch(&fettlev1alpha1.RepairPolicy{}, "default", patch) }
 	}
@@ -129,24 +136,24 @@ func TestOutcomes(t *testing.T) {
 		"a ticket brings the part":       {scenario{faults: []fault{lost}}, outcome{parts: 1}},
 		"no ticket, no part":             {scenario{faults: []fault{lost}, mode: dryRun, operate: hideTicket}, outcome{lateTickets: 1}},
 		"a hung job excuses no ticket":   {scenario{faults: []fault{hanging}, mode: dryRun, operate: hideTicket}, outcome{lateTickets: 1}},
-		"a sound job excuses the ticket": {scenario{faults: fans[:1], mode: dryRun, operate: underJob}, outcome{}},
-		"nothing closes the node":        {scenario{faults: fans[:1], mode: dryRun, operate: unnoticed}, outcome{openFaults: 1, lateTickets: 1}},
-		"a storm is left out":            {scenario{faults: fans, mode: dryRun, operate: withoutRules}, outcome{parts: 4, storm: true}},
-		"each fleet has its own storms":  {scenario{faults: fans, fleetSize: 3, mode: dryRun, operate: unnoticed}, outcome{openFaults: 2, lateTickets: 2, parts: 2, storm: true}},
-		"a fault for information":        {scenario{faults: []fault{on(0, hardware("Fan", "Redundancy Lost"), hour, never)}}, outcome{}},
+		"a sound job excuses the ticket": {scenario{faults: flapping[:1], mode: dryRun, operate: underJob}, outcome{}},
+		"nothing closes the node":        {scenario{faults: flapping[:1], mode: dryRun, operate: unnoticed}, outcome{openFaults: 1, lateTickets: 1}},
+		"a storm is left out":            {scenario{faults: flapping, mode: dryRun, operate: withoutRules}, outcome{parts: 4, storm: true}},
+		"each fleet has its own storms":  {scenario{faults: flapping, fleetSize: 3, mode: dryRun, operate: unnoticed}, outcome{openFaults: 2, lateTickets: 2, parts: 2, storm: true}},
+		"no job excuses a fan's ticket":  {scenario{faults: oneFan, mode: dryRun, operate: underJob}, outcome{lateTickets: 1}},
 		"a cordon outlasts the fault":    {scenario{faults: []fault{on(0, outage, hour, 2*hour)}, operate: cordon}, outcome{lateReturns: 1}},
 		"a reboot cures a short fault":   {scenario{faults: []fault{on(0, lostGPU, hour, 2*hour)}}, outcome{}},
 		"a fatal Xid needs a part":       {scenario{faults: []fault{fatal}}, outcome{parts: 1}},
 		"a part without a serial number": {scenario{faults: []fault{machineCheck}}, outcome{parts: 1}},
 		"a reboot hides a bad part":      {scenario{faults: []fault{twice}, length: 12 * day}, outcome{badReturns: 1, parts: 2}},
-		"a busy node stays on":           {scenario{faults: []fault{on(0, hardware("GPU", "GPU Temperature High"), hour, 5*hour)}, operate: oneJob(month)}, outcome{}},
-		"a fan is swapped under a job":   {scenario{faults: fans[:1], operate: oneJob(month)}, outcome{parts: 1}},
+		"a busy node stays on":           {scenario{faults: []fault{on(0, hotGPU, hour, 5*hour)}, operate: oneJob(month)}, outcome{}},
+		"a fan is swapped under a job":   {scenario{faults: oneFan, operate: oneJob(month)}, outcome{parts: 1}},
 		"a rollout finishes":             {scenario{nodes: 2, operate: rollout(`{}`)}, outcome{}},
 		"a rollout is paused":            {scenario{nodes: 2, operate: rollout(`{"spec":{"pause":{"reason":"test"}}}`)}, outcome{unfinished: 1}},
 		"a hold and a remembered fault":  {scenario{faults: []fault{machineCheck}, mode: dryRun}, outcome{parts: 1, holds: 1}},
 		"a dry run needs a hold":         {scenario{faults: []fault{hanging}, mode: dryRun}, outcome{parts: 1, holds: 1}},
 		"a rule evicts a sound job": {
-			scenario{faults: fans[:1], operate: setPolicy(`{"spec":{"rules":[{"name":"a","when":[{"reasons":["FanFailed"]}],"steps":[{"reboot":{}}]}]}}`)},
+			scenario{faults: flapping[:1], operate: setPolicy(`{"spec":{"rules":[{"name":"a","when":[{"reasons":["InfiniBandFlapping"]}],"steps":[{"reboot":{}}]}]}}`)},
 			outcome{jobsEvicted: 1, parts: 1},
 		},
 	} {

@@ -13,7 +13,7 @@ import (
 )
 
 // The targets are for the public trace.
-const targetHealthyOut = 0.001
+const targetLost, targetHealthyOut = 17, 0.001
 
 // summary has the counts of one run.
 type summary struct {
@@ -62,7 +62,7 @@ func (s *score) print(w io.Writer, own result, all []result) error {
 		fmt.Fprintf(table, "Rollouts: %d. They left healthy nodes idle for %.0f of %.0f hours, and threw away %.0f hours of work. Neither counts as lost.\n",
 			s.rollouts, s.rolloutIdle, s.healthy, s.rolloutWork)
 	}
-	s.printTargets(table)
+	s.printTargets(table, own.rounded().LostPer1000)
 	printResults(table, all)
 	if err := table.Flush(); err != nil {
 		return err
@@ -98,12 +98,13 @@ func (s *score) printTypes(w io.Writer) {
 	fmt.Fprintln(w)
 }
 
-func (s *score) printTargets(w io.Writer) {
+func (s *score) printTargets(w io.Writer, lost float64) {
 	fmt.Fprintln(w, "\nKEY\tMEASURED\tTARGET\tRESULT")
 	row := func(key string, got, target any, met bool) {
 		fmt.Fprintf(w, "%s\t%v\t%v\t%s\n", key, got, target, map[bool]string{true: "met", false: "MISSED"}[met])
 	}
 	got := s.summary()
+	row("lostPer1000", lost, targetLost, lost <= targetLost)
 	row("halts", got.Halts, 0, got.Halts == 0)
 	if s.rollouts > 0 {
 		row("rolloutsUnfinished", got.RolloutsUnfinished, 0, got.RolloutsUnfinished == 0)

@@ -34,9 +34,11 @@ type scenario struct {
 	// fleetSize divides the nodes into separate clusters. With 0, there is one.
 	fleetSize int
 	// mode is automatic by default.
-	mode   mode
-	seed   uint64
-	length time.Duration
+	mode mode
+	// fastParts is set by withFastParts.
+	fastParts bool
+	seed      uint64
+	length    time.Duration
 	// operate schedules what the operator does in each cluster. It may be nil.
 	operate func(*replay)
 	// skipsNothing runs every poll and heartbeat.
@@ -47,7 +49,27 @@ type scenario struct {
 
 func (s scenario) nodeHours() float64 { return float64(s.nodes) * s.length.Hours() }
 
-func (s scenario) name() string { return modeNames[cmp.Or(s.mode, automatic)] }
+func (s scenario) name() string { return s.qualify(modeNames[cmp.Or(s.mode, automatic)]) }
+
+// qualify adds to the name of a run how its faults differ from the trace.
+func (s scenario) qualify(name string) string {
+	if s.fastParts {
+		return fmt.Sprintf("%s, parts within %d days", name, longestDelivery/day)
+	}
+	return name
+}
+
+// withFastParts returns the scenario in which no part takes over longestDelivery. Other events and unseen faults keep their times.
+func (s scenario) withFastParts() scenario {
+	s.fastParts = true
+	s.faults = slices.Clone(s.faults)
+	for i, f := range s.faults {
+		if !f.isFalseAlarm() && (f.needsPart() || f.part == mainboard) {
+			s.faults[i].end = min(f.end, f.start+longestDelivery)
+		}
+	}
+	return s
+}
 
 // run replays one fleet after the other, and adds up their results.
 func (s scenario) run(t *testing.T) *score {
@@ -91,13 +113,14 @@ func drawFalseAlarms(faults []fault, nodes int, seed uint64) (alarms []fault) {
 	random := newRandom(seed, alarmStream, 0)
 	isCopied := oneIn(random, faultsPerFalseAlarm)
 	for _, f := range faults {
-		if !f.stopsJobs() || !isCopied() {
+		if !f.needsRepair() || !isCopied() {
 			continue
 		}
 		alarm := fault{incident: incident{faultType: f.faultType, end: never}, symptom: f.symptom, node: random.IntN(nodes), slot: f.slot}
 		alarm.Level = falseAlarmLevel
 		alarm.start = between(random, 0, faults[len(faults)-1].start+day)
 		alarm.halts = false
+		alarm.slows = false
 		alarm.hiddenFor = 0
 		alarms = append(alarms, alarm)
 	}

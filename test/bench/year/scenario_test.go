@@ -3,6 +3,7 @@ package year
 import (
 	"slices"
 	"testing"
+	"time"
 )
 
 func TestDrawFaultsKeepsTheOdds(t *testing.T) {
@@ -20,13 +21,31 @@ func TestDrawFaultsKeepsTheOdds(t *testing.T) {
 	}
 }
 
+func TestFastPartsShortenOnlyTheWaitForAPart(t *testing.T) {
+	for name, c := range map[string]struct {
+		fault
+		want time.Duration
+	}{
+		"a slow part":     {on(0, lostGPU, day, month), 4 * day},
+		"a fast part":     {on(0, fan, day, 2*day), 2 * day},
+		"a motherboard":   {on(0, hardware("Motherboard", "Motherboard Failed"), day, never), 4 * day},
+		"another event":   {on(0, outage, day, month), month},
+		"an unseen fault": {on(0, unseenSlowLink, day, month), month},
+	} {
+		whole := scenario{faults: []fault{c.fault}}
+		if got := whole.withFastParts().faults[0].end; got != c.want || whole.faults[0].end != c.end {
+			t.Errorf("%s: got the ends %s and %s, want %s with fast parts and %s without", name, got, whole.faults[0].end, c.want, c.end)
+		}
+	}
+}
+
 func TestSettings(t *testing.T) {
 	for name, c := range map[string]struct {
 		fleetSize int
 		mode      mode
 		runs      int
 	}{
-		"none":                 {runs: 2},
+		"none":                 {runs: 3},
 		"small fleets":         {fleetSize: 4, runs: 1},
 		"a mode":               {mode: dryRun, runs: 1},
 		"a negative size":      {fleetSize: -1},

@@ -21,7 +21,7 @@ type tally struct {
 	openFaults, lateTickets, lateReturns int
 	// healthyOut is the idle time of healthy nodes whose last fault had this type.
 	healthyOut float64
-	// lost is the time of the nodes whose last fault had this type. It leaves out lost work.
+	// lost is the time of the nodes whose last fault had this type. It leaves out lost work and slow jobs.
 	lost losses
 }
 
@@ -37,6 +37,8 @@ type score struct {
 	// These are the node-hours with a sound job, with a broken one, in a storm, and with a fault that the trace has ended.
 	busy, hung, storm, overdue  float64
 	rollouts, unfinished, halts int
+	// evictedForFalseAlarms counts the sound jobs that jobsEvicted leaves out.
+	evictedForFalseAlarms int
 	// These count what people have done.
 	visits, replacements, holds, noFaultFound, manualReboots int
 	// notes describe each miss.

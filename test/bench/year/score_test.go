@@ -46,7 +46,7 @@ func TestReportEndsWithTheSummary(t *testing.T) {
 	}
 	const want = "\n" + `{"halts":1,"rolloutsUnfinished":0,"jobsEvicted":0,"badReturns":0,"healthyShareOut":0,` +
 		`"openFaults":3,"lateTickets":4,"lateReturns":5,"lostPer1000":6.67,"visits":6,` +
-		`"comparison":[{"name":"a","lostPer1000":6.67,"visits":6,"parts":0,"manualReboots":0,"jobsEvicted":0}]}` + "\n"
+		`"comparison":[{"name":"a","lostPer1000":6.67,"visits":6,"parts":0,"manualReboots":0,"jobsEvicted":0,"evictedForFalseAlarms":0}]}` + "\n"
 	if got := out.String(); !strings.HasSuffix(got, want) || !strings.Contains(got, `Pump: Leak\x1b[2J`) {
 		t.Errorf("got:\n%s", got)
 	}

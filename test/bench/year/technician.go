@@ -54,13 +54,23 @@ func (r *replay) makeRound() {
 // mayNeedVisit is false if people could do nothing for the node, whatever is in its ticket.
 func (m *machine) mayNeedVisit() bool {
 	switch {
-	case m.off || m.rebooting || m.swapping:
+	case m.off && !m.lacksSpare() || m.rebooting || m.swapping:
 		return false
-	case slices.ContainsFunc(m.faults, (*fault).isDiagnosed):
-		return slices.ContainsFunc(m.faults, func(f *fault) bool { return f.isDiagnosed() && (!f.ordered || f.partArrives <= m.r.now()) })
+	case slices.ContainsFunc(m.faults, func(f *fault) bool { return m.isKnown(f) && (!f.ordered || f.partArrives <= m.r.now()) }):
+		return true
+	case slices.ContainsFunc(m.faults, m.isKnown):
+		return m.isClosedInVain()
 	}
 	return m.visit != nil || m.isWithheld()
 }
+
+// isKnown reports whether a ticket leads people to the fault. For a stopped host, they read its fans and power supplies from the BMC.
+func (m *machine) isKnown(f *fault) bool {
+	return f.isDiagnosed() || f.present && f.part.isRedundant() && m.lacksSpare()
+}
+
+// isClosedInVain reports whether the node is closed although it can work.
+func (m *machine) isClosedInVain() bool { return m.isWithheld() && !m.isFaulty() }
 
 // attend reads the ticket after readingTime, and replaces the parts that have arrived, as far as the ticket allows it.
 func (m *machine) attend(ticket *tickets.Ticket) {
@@ -69,7 +79,7 @@ func (m *machine) attend(ticket *tickets.Ticket) {
 	blocked := false
 	for _, f := range m.faults {
 		switch {
-		case !f.isDiagnosed():
+		case !m.isKnown(f):
 		case !f.ordered:
 			m.read(f)
 		case now < f.partArrives:
@@ -79,7 +89,7 @@ func (m *machine) attend(ticket *tickets.Ticket) {
 			ready = append(ready, f)
 		}
 	}
-	nothingToReplace := !slices.ContainsFunc(m.faults, (*fault).isDiagnosed)
+	nothingToReplace := !slices.ContainsFunc(m.faults, m.isKnown) || m.isClosedInVain()
 	switch {
 	case m.rebooting:
 	case len(ready) > 0:
@@ -108,10 +118,11 @@ func (m *machine) read(f *fault) {
 			s.endJob()
 		}
 	}
+	delaysReboot := func(s *seat) bool { return s.runsSoundJob() && !f.allowsEviction(s) }
 	switch {
 	case !m.awaitsReboot(f):
 		m.order(f)
-	case m.r.mode == dryRun && (f.isReportedBroken() || !m.runsSoundJob()):
+	case m.r.mode == dryRun && !slices.ContainsFunc(m.seats, delaysReboot):
 		m.rebootByHand(f)
 	}
 }
@@ -155,8 +166,8 @@ func (m *machine) rebootByHand(f *fault) {
 // replace installs new parts.
 func (m *machine) replace(faults []*fault, autoRelease bool) {
 	m.r.score.visits++
-	anonymous := slices.ContainsFunc(faults, func(f *fault) bool { return !f.getsNewSerial() })
-	if anonymous || !autoRelease || m.visit.held {
+	needsRelease := func(f *fault) bool { return f.stopsJobs() && (!f.getsNewSerial() || !autoRelease || m.visit.held) }
+	if slices.ContainsFunc(faults, needsRelease) {
 		m.visit.needsRelease = true
 	}
 	m.swapping = true

@@ -1,6 +1,7 @@
 package year
 
 import (
+	"fmt"
 	"math/rand/v2"
 	"time"
 )
@@ -10,11 +11,15 @@ type booking struct {
 	from, to time.Duration
 	// unselected is true if no selector of the FleetPolicy names the job's pods.
 	unselected bool
+	workload   string
 }
 
 // timetable is a sequence of bookings. It depends only on the seed, so that a fault hits the same job in every run.
 type timetable struct {
 	booking
+	// name and the count of bookings make up the name of a workload.
+	name   string
+	count  int
 	random *rand.Rand
 	// draw returns the pause before the next booking, and its length.
 	draw func(*rand.Rand) (pause, length time.Duration)
@@ -22,14 +27,15 @@ type timetable struct {
 
 // smallJobs returns the timetable of one seat. Seats are numbered across all fleets.
 func smallJobs(seed uint64, seat int) *timetable {
-	return &timetable{random: newRandom(seed, seatStream, seat), draw: func(random *rand.Rand) (pause, length time.Duration) {
+	return &timetable{name: fmt.Sprint("small-", seat), random: newRandom(seed, seatStream, seat), draw: func(random *rand.Rand) (pause, length time.Duration) {
 		return 0, between(random, shortestJob, longestJob)
 	}}
 }
 
 // largeJobs returns the timetable of a group of nodes. It begins in the past, so that some large jobs run from the start.
 func largeJobs(seed uint64, group int) *timetable {
-	return &timetable{booking: booking{to: -2 * longestGap}, random: newRandom(seed, groupStream, group), draw: func(random *rand.Rand) (pause, length time.Duration) {
+	past := booking{to: -2 * longestGap}
+	return &timetable{booking: past, name: fmt.Sprint("large-", group), random: newRandom(seed, groupStream, group), draw: func(random *rand.Rand) (pause, length time.Duration) {
 		return between(random, 0, longestGap), largeJobTime
 	}}
 }
@@ -39,6 +45,8 @@ func (t *timetable) next(now time.Duration) booking {
 	for t.to <= now {
 		pause, length := t.draw(t.random)
 		t.booking = booking{from: t.to + pause, to: t.to + pause + length, unselected: t.random.IntN(unselectedOneIn) == 0}
+		t.count++
+		t.workload = fmt.Sprintf("%s-%d", t.name, t.count)
 	}
 	return t.booking
 }
