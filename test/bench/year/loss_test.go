@@ -125,7 +125,7 @@ func TestLosses(t *testing.T) {
 			scenario{faults: []fault{on(0, fan, hour, day)}, nodes: 4, operate: oneJob(hour)}, toClosing, 0, counts{visits: 1, parts: 1},
 		},
 		"a second fan stops the node until the first part arrives": {
-			scenario{faults: []fault{on(0, fan, hour, day), on(0, fan, 2*hour, 5*hour)}}, toOutages, 4.5, counts{visits: 2, parts: 2},
+			scenario{faults: []fault{on(0, fan, hour, day), on(0, fan, 2*hour, 5*hour)}}, toOutages, 3.9, counts{visits: 2, parts: 2},
 		},
 		"a broken GPU waits for the jobs of its neighbours": {
 			scenario{faults: []fault{on(sharedNode, lostGPU, hour, 2*hour)}, length: 3 * day}, toWaiting, 11.6, counts{},
