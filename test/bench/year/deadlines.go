@@ -25,7 +25,7 @@ func (m *machine) miss(key, what string) {
 // judgeNewJob counts the faults that should have kept a job off the node.
 func (m *machine) judgeNewJob() {
 	for _, f := range m.faults {
-		if f.present && f.replaced && !f.badReturn {
+		if f.present && f.replaced && f.stopsJobs() && !f.badReturn {
 			f.badReturn = true
 			m.r.score.of(f.faultType).badReturns++
 			m.miss("badReturns", "took a job after a failed replacement for "+f.finalReason())

@@ -108,6 +108,8 @@ func TestOutcomes(t *testing.T) {
 		flapping = append(flapping, f)
 	}
 	oneFan := []fault{on(0, fan, hour, day)}
+	badFan := on(0, fan, hour, 5*hour)
+	badFan.needsTwoParts = true
 	setPolicy := func(patch string) func(*replay) {
 		return func(r *replay) { r.mergePatch(&fettlev1alpha1.RepairPolicy{}, "default", patch) }
 	}
@@ -148,6 +150,7 @@ func TestOutcomes(t *testing.T) {
 		"a reboot hides a bad part":      {scenario{faults: []fault{twice}, length: 12 * day}, outcome{badReturns: 1, parts: 2}},
 		"a busy node stays on":           {scenario{faults: []fault{on(0, hotGPU, hour, 5*hour)}, operate: oneJob(month)}, outcome{}},
 		"a fan is swapped under a job":   {scenario{faults: oneFan, operate: oneJob(month)}, outcome{parts: 1}},
+		"a bad new fan is no bad return": {scenario{faults: []fault{badFan}}, outcome{parts: 2}},
 		"a rollout finishes":             {scenario{nodes: 2, operate: rollout(`{}`)}, outcome{}},
 		"a rollout is paused":            {scenario{nodes: 2, operate: rollout(`{"spec":{"pause":{"reason":"test"}}}`)}, outcome{unfinished: 1}},
 		"a hold and a remembered fault":  {scenario{faults: []fault{machineCheck}, mode: dryRun}, outcome{parts: 1, holds: 1}},
