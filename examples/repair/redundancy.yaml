@@ -1,4 +1,5 @@
-# Closes a node that has lost a redundant fan or power supply, lets its jobs finish, and quarantines it.
+# Closes a node that has lost a redundant fan or power supply, lets its jobs finish, and quarantines it. Add other reasons of
+# lost redundancy as needed. PowerInputLost and BondDegraded also match a feed or a member that has never worked.
 apiVersion: fettle.dev/v1alpha1
 kind: RepairPolicy
 metadata: {name: redundancy}

@@ -125,8 +125,10 @@ func (r *Record) Observe(c *Check, o Observation, at time.Time) {
 	found := c.worthRecording(o.Result)
 	o.Result = First(found...)
 	before := r.revision
+	var missed []fettlev1alpha1.HostFault
 	r.update(func(f *Fault) {
 		if f.countsFor(c.Name) && !o.shows(f) {
+			missed = append(missed, f.HostFault)
 			r.miss(c, f, o, at)
 		}
 	})
@@ -136,9 +138,21 @@ func (r *Record) Observe(c *Check, o Observation, at time.Time) {
 		}
 		r.open(c, one, at)
 	}
+	for _, earlier := range missed {
+		r.update(func(f *Fault) { f.continueFrom(earlier) })
+	}
 	if r.revision != before {
 		r.followParts(at)
 		r.prune(at)
+	}
+}
+
+// continueFrom dates a fault back to an earlier one whose place it takes on the same part, so that their ticket lasts.
+func (f *Fault) continueFrom(earlier fettlev1alpha1.HostFault) {
+	isSameKind := f.Class == earlier.Class || f.Class.OfHardware() && earlier.Class.OfHardware()
+	isSuccessor := f.countsFor(earlier.Check) && f.Part != "" && f.Part == earlier.Part && isSameKind
+	if onset := earlier.Onset(); isSuccessor && onset.Time.Before(f.Onset().Time) {
+		f.FaultySince = &onset
 	}
 }
 
@@ -301,6 +315,7 @@ func (r *Record) end(f *Fault, how fettlev1alpha1.FaultEnd, at time.Time) {
 	*f = Fault{HostFault: f.HostFault, BootID: r.bootID}
 	f.End = new(toSeconds(at))
 	f.EndedBy = how
+	f.FaultySince = nil
 	f.Pods = slices.Clone(f.Pods[:min(len(f.Pods), maxEndedPods)])
 	f.PodList = ""
 	f.forget()

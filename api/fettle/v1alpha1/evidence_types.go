@@ -7,6 +7,9 @@ import metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 type Evidence struct {
 	// time is when the evidence was saved.
 	Time metav1.Time `json:"time"`
+	// faultySince is when the oldest open fault of the node's hardware began, by the agent's record.
+	// +optional
+	FaultySince metav1.Time `json:"faultySince,omitzero"`
 	// providerID is that of the Node.
 	// +kubebuilder:validation:MaxLength=512
 	// +optional

@@ -1,6 +1,7 @@
 package v1alpha1
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -87,6 +88,9 @@ type HostFault struct {
 	Class FaultClass `json:"class"`
 	// start is when the latest occurrence started.
 	Start metav1.Time `json:"start"`
+	// faultySince is set for an open fault that continues another of the same part. It is when the first of them started.
+	// +optional
+	FaultySince *metav1.Time `json:"faultySince,omitempty"`
 	// end is when it ended. It is absent while the fault is open.
 	// +optional
 	End *metav1.Time `json:"end,omitempty"`
@@ -169,6 +173,9 @@ func (w FaultWorkload) IsOf(f HostFault) bool {
 	return w.Check == f.Check && w.Reason == f.Reason && w.Part == f.Part
 }
 
+// Onset returns since when the part of an open fault has been faulty.
+func (f HostFault) Onset() metav1.Time { return *cmp.Or(f.FaultySince, &f.Start) }
+
 // IsOpen reports whether the fault has not ended.
 func (f HostFault) IsOpen() bool { return f.End == nil }
 
@@ -177,7 +184,7 @@ func (f HostFault) Equal(o HostFault) bool {
 	return f.Check == o.Check && f.Reason == o.Reason && f.Part == o.Part && f.Serial == o.Serial && f.Class == o.Class &&
 		f.Start.Equal(&o.Start) && f.End.Equal(o.End) && f.EndedBy == o.EndedBy && f.Repeats == o.Repeats && f.FirstStart.Equal(o.FirstStart) &&
 		f.Remembered == o.Remembered && f.ReleaseID == o.ReleaseID && f.Silenced == o.Silenced && slices.Equal(f.Pods, o.Pods) &&
-		f.PodList == o.PodList && slices.Equal(f.Codes, o.Codes)
+		f.PodList == o.PodList && f.FaultySince.Equal(o.FaultySince) && slices.Equal(f.Codes, o.Codes)
 }
 
 // Split divides a fault by its codes into what isSilenced selects and what still counts. Either can be nil. isSilenced gets the

@@ -223,6 +223,7 @@ func (in *EvictedPods) DeepCopy() *EvictedPods {
 func (in *Evidence) DeepCopyInto(out *Evidence) {
 	*out = *in
 	in.Time.DeepCopyInto(&out.Time)
+	in.FaultySince.DeepCopyInto(&out.FaultySince)
 	out.System = in.System
 	out.Location = in.Location
 	if in.Faults != nil {
@@ -781,6 +782,10 @@ func (in *HostFault) DeepCopyInto(out *HostFault) {
 		copy(*out, *in)
 	}
 	in.Start.DeepCopyInto(&out.Start)
+	if in.FaultySince != nil {
+		in, out := &in.FaultySince, &out.FaultySince
+		*out = (*in).DeepCopy()
+	}
 	if in.End != nil {
 		in, out := &in.End, &out.End
 		*out = (*in).DeepCopy()

@@ -7,9 +7,11 @@ import (
 	"testing"
 	"time"
 
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/packages/stages"
 	"github.com/fettle-dev/fettle/internal/plugin/tickets"
 	"github.com/fettle-dev/fettle/test/fleet"
 	"github.com/fettle-dev/fettle/test/must"
@@ -118,20 +120,28 @@ func TestFleetRebootsForAMismatchAfterTheJobs(t *testing.T) {
 func TestFleetQuarantinesFaultyGPUsThatLookLikeATrail(t *testing.T) {
 	t.Parallel()
 	tier.Integration(t)
-	for _, gap := range []int{0, 15} {
-		fleetSetup{gpuNodes: 20}.runAs(t, fmt.Sprint(gap, " minutes apart"), func(g *gpuFleet) {
+	for name, c := range map[string]struct {
+		gap      int
+		restarts bool
+	}{"at once": {}, "one after the other": {gap: 15}, "each Job returns to its node": {restarts: true}} {
+		fleetSetup{gpuNodes: 20}.runAs(t, name, func(g *gpuFleet) {
 			var jobs, age [4]int
 			for minute := range 6 * 60 {
 				open := g.open().list()
 				for i := range 4 {
-					if !slices.Contains(open, i) || minute < i*gap {
+					if !slices.Contains(open, i) || minute < i*c.gap {
 						age[i] = 0
 						continue
 					}
 					name := fmt.Sprint("job-", i, "-", jobs[i])
 					switch age[i]++; age[i] {
 					case 1:
-						g.startOnGPU(name, i, 1)
+						owner := metav1.OwnerReference{APIVersion: "batch/v1", Kind: "Job", Name: name}
+						if c.restarts {
+							owner.Name = fmt.Sprint("job-", i)
+						}
+						g.startPod(name, i, owner, nil)
+						must.NoError(g.t, g.AssignGPU(g.t.Context(), i, rebootXid.Subjects[0], "default/"+name))
 					case 20:
 						g.failUntilReboot(rebootXid, i)
 						g.crash(name)
@@ -229,4 +239,26 @@ func TestFleetCountsARememberedFaultAgainAfterItsSilence(t *testing.T) {
 			g.within(time.Hour, g.closed().none())
 		})
 	}
+}
+
+func TestFleetRestartsARuntimeWhileARebootWaitsForSoundJobs(t *testing.T) {
+	t.Parallel()
+	tier.Integration(t)
+	runtime := fleet.Failure("container-runtime", "RuntimeUnreachable")
+	cures := func(_ int, task stages.Task) []string {
+		if task.Disruption.Type == stages.Service {
+			return []string{runtime.Check}
+		}
+		return nil
+	}
+	fleetSetup{gpuNodes: 4, taskCures: cures}.run(t, func(g *gpuFleet) {
+		g.startOnGPU("sound", 0, 0)
+		g.failUntilReboot(lostGPU, 0)
+		g.after(time.Hour)
+		g.fail(runtime, 0)
+		g.after(time.Minute, g.withSeries("fettle_open_fault", runtime.Reason).are(0))
+		g.after(time.Hour, g.withSeries("fettle_open_fault", runtime.Reason).none(), g.podsAre("sound"), g.rebooted().none())
+		g.endPod("sound")
+		g.within(repairTime, g.closed().none())
+	})
 }

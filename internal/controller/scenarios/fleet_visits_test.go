@@ -171,7 +171,7 @@ func TestFleetHoldHidesNothingThatBeganBeforeIt(t *testing.T) {
 	} {
 		fleetSetup{gpuNodes: 16}.runAs(t, name, func(g *gpuFleet) {
 			g.request(g.Name(1), "[{hold: {}}]")
-			g.within(time.Minute, g.cordons().are(1))
+			g.after(time.Minute, g.cordons().are(1))
 			g.powerOff(1)
 			g.after(time.Hour)
 			g.liftBudget()
@@ -205,5 +205,53 @@ func TestFleetTicketKeepsItsIDUntilTheRepair(t *testing.T) {
 
 		g.fail(lostGPU, 0)
 		g.within(time.Hour, g.tickets().are(0), g.withSeries("fettle_ticket", first).none())
+	})
+}
+
+func TestFleetHoldHidesFaultsOnlyFromItsDrainToItsRelease(t *testing.T) {
+	t.Parallel()
+	tier.Integration(t)
+	for name, begin := range map[string]func(*gpuFleet){
+		"a death":     func(g *gpuFleet) { g.powerOff(0) },
+		"a lost port": func(g *gpuFleet) { g.fail(lostPort, 0) },
+	} {
+		fleetSetup{gpuNodes: 16}.runAs(t, name+" under a job", func(g *gpuFleet) {
+			g.startJobs(0)
+			g.request(g.Name(0), "[{hold: {}}]")
+			g.after(time.Hour, g.cordons().are(0))
+			begin(g)
+			g.after(40*time.Minute, g.tickets().are(0))
+		})
+		fleetSetup{gpuNodes: 16}.runAs(t, name+" that outlasts the hold", func(g *gpuFleet) {
+			g.request(g.Name(0), "[{hold: {}}]")
+			g.after(time.Minute, g.cordons().are(0))
+			begin(g)
+			g.after(2*time.Hour, g.tickets().none())
+			g.release(0)
+			g.after(20*time.Minute, g.tickets().none())
+			g.after(15*time.Minute, g.tickets().are(0))
+		})
+	}
+}
+
+func TestFleetTicketOutlastsAChangeOfItsReason(t *testing.T) {
+	t.Parallel()
+	tier.Integration(t)
+	fleetSetup{gpuNodes: 4}.runAs(t, "a prediction comes true", func(g *gpuFleet) {
+		g.fail(fleet.Failure("bmc", "PowerSupplyFailurePredicted", "PSU 2"), 0)
+		g.after(time.Hour, g.serving().are(0))
+		same := g.firstTicketStays()
+		g.fail(fleet.Failure("bmc", "PowerRedundancyLost", "PSU 2"), 0)
+		g.after(time.Minute, same)
+	})
+	fleetSetup{gpuNodes: 4}.runAs(t, "a lost GPU goes missing", func(g *gpuFleet) {
+		g.startOnGPU("sound", 0, 0)
+		g.fail(lostGPU, 0)
+		g.after(time.Hour, g.tickets().are(0))
+		same := g.firstTicketStays()
+		g.fail(fleet.Failure(lostGPU.Check, "GPUMissing", lostGPU.Subjects...), 0)
+		g.after(time.Minute, same)
+		g.endPod("sound")
+		g.within(time.Hour, g.safeToSwitchOff().are(0), same)
 	})
 }

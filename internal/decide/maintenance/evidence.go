@@ -9,6 +9,7 @@ import (
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/decide/faults"
+	"github.com/fettle-dev/fettle/internal/decide/hoststatus"
 	"github.com/fettle-dev/fettle/internal/decide/parts"
 	"github.com/fettle-dev/fettle/internal/reasons/builtin"
 	"github.com/fettle-dev/fettle/internal/text"
@@ -67,6 +68,7 @@ func SavesEvidence(m *fettlev1alpha1.Maintenance, status *fettlev1alpha1.Mainten
 func Collect(h faults.Health, repair *fettlev1alpha1.Repair, now time.Time) *fettlev1alpha1.Evidence {
 	e := &fettlev1alpha1.Evidence{
 		Time:          metav1.NewTime(now.Truncate(time.Second)),
+		FaultySince:   hoststatus.FaultySince(h.Host),
 		ProviderID:    text.Truncate(h.Node.Spec.ProviderID, maxProviderID),
 		KernelVersion: text.Truncate(h.Node.Status.NodeInfo.KernelVersion, maxKernelVersion),
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/decide/maintenance"
 	"github.com/fettle-dev/fettle/internal/decide/parts"
 	"github.com/fettle-dev/fettle/internal/decide/planner"
+	"github.com/fettle-dev/fettle/internal/decide/spread"
 )
 
 // start is where a new repair begins.
@@ -65,7 +66,7 @@ func (e *evaluation) isRelapse(c *candidate) bool {
 const workloadDelay = time.Minute
 
 // isExplainedByWorkload reports whether the return of a fault shows nothing about the node's last cure: it is the trail of a
-// workload that has had the GPU both times. known is false while the present workload may yet be recorded.
+// workload that has had the GPU both times, and on other nodes too. known is false while the present workload may yet be recorded.
 func (e *evaluation) isExplainedByWorkload(c *candidate) (explained, known bool) {
 	o := e.occurrenceOf(ruleIndex(e.policy, c.rule.Name), c.node.Node.Name)
 	if c.cure == nil || c.node.Host == nil || !o.needsReboot() || !o.incident.explainsRelapse(e.Now, c.probation) {
@@ -86,7 +87,23 @@ func (e *evaluation) isExplainedByWorkload(c *candidate) (explained, known bool)
 		e.dueAt(e.Now.Add(workloadDelay / 4))
 		return false, false
 	}
-	return slices.ContainsFunc(now, func(w fettlev1alpha1.Workload) bool { return slices.Contains(before, w) }), true
+	hasLeftTrail := func(w fettlev1alpha1.Workload) bool {
+		return slices.Contains(before, w) && e.nodesHitBy(w, o.incident) >= spread.Few
+	}
+	return slices.ContainsFunc(now, hasLeftTrail), true
+}
+
+// nodesHitBy counts the nodes on which a workload has had the GPU at the fault of an incident.
+func (e *evaluation) nodesHitBy(w fettlev1alpha1.Workload, in *incident) (count int) {
+	isHit := func(f fettlev1alpha1.FaultWorkload) bool {
+		return f.Workload == w && f.Check == in.Check && !f.Start.Time.Before(in.Since)
+	}
+	for i := range e.Nodes {
+		if host := e.Nodes[i].Host; host != nil && slices.ContainsFunc(host.Status.Workloads, isHit) {
+			count++
+		}
+	}
+	return count
 }
 
 // continuesLast reports whether the last repair was quarantined because its drain timed out, and the node is drained now.

@@ -70,13 +70,14 @@ func TestRelapseIsExcusedOnlyForTheTrailOfOneWorkload(t *testing.T) {
 	for name, tc := range map[string]struct {
 		faulty int
 		reason string
-		// first and second had the GPU, unless they are empty.
+		// first and second had the GPU of the first node, unless they are empty. The Job a had the others.
 		first, second string
 		want          int32
 	}{
 		"one Job on four nodes":           {4, untilReboot, "a", "a", 0},
 		"one Job on three nodes":          {3, untilReboot, "a", "a", 1},
 		"a transient fault on four nodes": {4, transient, "a", "a", 1},
+		"a Job of its own":                {4, untilReboot, "b", "b", 1},
 		"two Jobs":                        {4, untilReboot, "a", "b", 1},
 		"no Job the first time":           {4, untilReboot, "", "a", 1},
 		"no Job the second time":          {4, untilReboot, "a", "", 1},
@@ -91,6 +92,11 @@ func TestRelapseIsExcusedOnlyForTheTrailOfOneWorkload(t *testing.T) {
 				})
 			}
 		}
+		hadGPU("a", w.now)
+		for _, other := range w.hosts[1:tc.faulty] {
+			other.report = report.DeepCopy()
+		}
+		report.Status.Workloads = nil
 		hadGPU(tc.first, w.now)
 		w.breakHosts(tc.faulty, tc.reason)
 		w.createRepairs()

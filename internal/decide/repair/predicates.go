@@ -144,3 +144,8 @@ func ReachOf(m *fettlev1alpha1.Maintenance, h faults.Health, now time.Time) gpup
 	}
 	return gpupods.ReachOf(m.Spec.Repair.When, h, now)
 }
+
+// AwaitsSoundJobs reports whether a repair that would evict broken jobs waits for others. Its node is closed meanwhile.
+func AwaitsSoundJobs(m *fettlev1alpha1.Maintenance) bool {
+	return m.Spec.Repair != nil && maintenance.RankOf(m) == planner.RankNow && !m.Finished() && waitReasonOf(m) == planner.NonInterruptPodsRunning
+}

@@ -1,6 +1,7 @@
 package ticket
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"encoding/hex"
 	"fmt"
@@ -11,6 +12,7 @@ import (
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/decide/faults"
+	"github.com/fettle-dev/fettle/internal/decide/hoststatus"
 )
 
 // idOf derives the ID from the beginning of the node's trouble, so that nothing stores it.
@@ -19,9 +21,9 @@ func idOf(node string, began time.Time, serving bool) string {
 	return hex.EncodeToString(sum[:6])
 }
 
-// firstOnset returns when a node died or got its first fault that needs a person. It must have one of them.
+// firstOnset returns when a node died or got its first fault that needs a person.
 func firstOnset(h faults.Health) time.Time {
-	var all []time.Time
+	all := []time.Time{hoststatus.FaultySince(h.Host).Time}
 	if h.IsSilent() {
 		all = append(all, diedAt(h))
 	}
@@ -29,6 +31,14 @@ func firstOnset(h faults.Health) time.Time {
 		if needsPerson(h, c) {
 			all = append(all, c.Since.Time)
 		}
+	}
+	return earliest(all)
+}
+
+// earliest ignores zero times, and returns zero if there are no others.
+func earliest(all []time.Time) time.Time {
+	if all = slices.DeleteFunc(all, time.Time.IsZero); len(all) == 0 {
+		return time.Time{}
 	}
 	return slices.MinFunc(all, time.Time.Compare)
 }
@@ -45,13 +55,11 @@ func savedOnset(m *fettlev1alpha1.Maintenance) time.Time {
 		all = append(all, t.Since.Time)
 	}
 	if e := m.Status.Evidence; e != nil {
+		all = append(all, e.FaultySince.Time)
 		others := slices.DeleteFunc(slices.Clone(e.OtherChecks), func(c fettlev1alpha1.HostCheck) bool { return !closes(c) })
 		for _, c := range slices.Concat(e.Faults, others) {
 			all = append(all, c.Since.Time)
 		}
 	}
-	if len(all) == 0 {
-		return m.CreationTimestamp.Time
-	}
-	return slices.MinFunc(all, time.Time.Compare)
+	return cmp.Or(earliest(all), m.CreationTimestamp.Time)
 }

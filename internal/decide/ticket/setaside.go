@@ -69,8 +69,17 @@ func WasTakenOut(node *corev1.Node, history []*fettlev1alpha1.Maintenance, began
 		return true
 	}
 	tookItOut := func(m *fettlev1alpha1.Maintenance) bool {
-		wasOnHold := m.Active() && maintenance.Holds(m) && !m.Status.StartTime.After(began)
-		return m.Quarantines() || maintenance.IsWithProvider(m) || wasOnHold
+		return m.Quarantines() || maintenance.IsWithProvider(m) || holdExplains(m, began, now)
 	}
 	return IsSetAside(node, history) && (nodemeta.HadForeignCordon(node, began, now) || slices.ContainsFunc(history, tookItOut))
+}
+
+// holdExplains reports whether a hold had drained its node when a fault began. After the release, the node gets the time After to
+// recover.
+func holdExplains(m *fettlev1alpha1.Maintenance, began, now time.Time) bool {
+	a := maintenance.Current(m)
+	if a == nil || a.Action != fettlev1alpha1.StepHold || a.ActionTime == nil || a.ActionTime.After(began) {
+		return false
+	}
+	return a.VerifyTime == nil || now.Sub(a.VerifyTime.Time) < After
 }

@@ -201,7 +201,7 @@ func hangHint(m *fettlev1alpha1.Maintenance, keeps planner.Reason) string {
 	if keeps == planner.SharedCause {
 		return reasons.Plugin.Run("if a job hangs", "repairs resume "+m.Spec.Repair.Policy).Clause()
 	}
-	return "; if a job hangs, run: kubectl drain --ignore-daemonsets --delete-emptydir-data " + m.Spec.NodeName
+	return "; if a job hangs, run: kubectl drain --ignore-daemonsets --delete-emptydir-data --force " + m.Spec.NodeName
 }
 
 // cachedJobs returns a JobsOf that reads each selector once.

@@ -7,6 +7,7 @@ import (
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/decide/maintenance"
+	"github.com/fettle-dev/fettle/internal/decide/repair"
 	"github.com/fettle-dev/fettle/internal/decide/status"
 	"github.com/fettle-dev/fettle/internal/decide/ticket"
 	"github.com/fettle-dev/fettle/internal/reasons"
@@ -65,7 +66,7 @@ func TreatmentOf(history []*fettlev1alpha1.Maintenance) (t Treatment) {
 		}
 		if m.Spec.Repair != nil && !m.Finished() && ticket.AwaitsJobs(m) {
 			t.awaitsJobs = true
-			t.SparesJobs = t.SparesJobs || ticket.AwaitsSoundJobs(m)
+			t.SparesJobs = t.SparesJobs || repair.AwaitsSoundJobs(m)
 		}
 	}
 	return t

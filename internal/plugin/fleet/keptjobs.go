@@ -92,5 +92,5 @@ func (k KeptBy) Advice(node string, hints Hints) Action {
 
 // Drain returns the command that evicts the pods of a node.
 func (h Hints) Drain(node string) string {
-	return h.Kubectl("drain", "--ignore-daemonsets", "--delete-emptydir-data", node)
+	return h.Kubectl("drain", "--ignore-daemonsets", "--delete-emptydir-data", "--force", node)
 }

@@ -61,6 +61,8 @@ func (r *request) changeDates(spec map[string]any, earlier *fettlev1alpha1.Maint
 	was := &earlier.Spec
 	switch at := r.evictAfter.field(); {
 	case at.Equal(was.EvictAfter):
+	case at != nil && maintenance.IsEvictionDue(earlier, now): // the same weekday or duration now means a later time
+		r.overdue = append(r.overdue, earlier.Spec.NodeName)
 	case at != nil:
 		spec["evictAfter"] = at
 		results = append(results, "now evicts protected pods after "+r.evictAfter.String())

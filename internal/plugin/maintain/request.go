@@ -75,6 +75,8 @@ type request struct {
 	options
 	dates
 	urgent, whenIdle bool
+	// overdue names the nodes whose repeated request keeps a deadline that has passed.
+	overdue []string
 	// bulk is false if the only argument is the name of a node.
 	bulk         bool
 	drainTimeout time.Duration
@@ -151,6 +153,9 @@ func (r *request) run(ctx context.Context, s *session.Session) error {
 		if err := r.submit(ctx, t, m, history[node]); err != nil {
 			return t.finish(fmt.Errorf("request the %s of node %s: %w", r.step.Action(), node, err))
 		}
+	}
+	if len(r.overdue) > 0 {
+		s.Warnf("the time to evict has passed on %s, and stays; to postpone that request, cancel it first", operate.DescribeNodes(r.overdue))
 	}
 	return t.await(ctx, what, answered)
 }

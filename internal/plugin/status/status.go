@@ -196,8 +196,8 @@ func addNodes(o *fleet.Objects, s *Status, nodes []fleet.Node, hints fleet.Hints
 	}
 	if len(serving) > 0 {
 		p := aboutNodes(serving, "RedundancyLost", hints)
-		p.Message = "jobs keep running until a technician's visit"
 		p.Command = tickets.Command(serving, hints)
+		p.Message = "jobs keep running until a technician's visit; see: " + p.Command
 		s.Warnings = append(s.Warnings, p)
 	}
 	hasTicket := map[string]bool{}

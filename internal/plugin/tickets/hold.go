@@ -34,8 +34,8 @@ func (t *Ticket) addPlannedHold(history []*fettlev1alpha1.Maintenance) {
 	t.DrainCommand = ""
 }
 
-// describe returns the dates and the reason, or "" if h is nil.
-func (h *PlannedHold) describe() string {
+// Dates describes the dates, or returns "" if h is nil.
+func (h *PlannedHold) Dates() string {
 	if h == nil {
 		return ""
 	}
@@ -45,5 +45,5 @@ func (h *PlannedHold) describe() string {
 		}
 		return event + " " + t.UTC().Format("Mon ") + fleet.Timestamp(t)
 	}
-	return text.Join(", ", at("not before", h.NotBefore), at("jobs are evicted after", h.EvictAfter)) + ": " + h.Reason
+	return text.Join(", ", at("not before", h.NotBefore), at("jobs are evicted after", h.EvictAfter))
 }

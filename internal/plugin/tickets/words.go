@@ -104,7 +104,7 @@ func (t *Ticket) HostFacts() []fleet.Fact {
 	return slices.DeleteFunc([]fleet.Fact{
 		{Label: "Ticket ID", Text: t.ID},
 		{Label: "Rack", Text: t.RackName},
-		{Label: "Planned hold", Text: t.PlannedHold.describe()},
+		{Label: "Planned hold", Text: t.PlannedHold.Dates()},
 		{Label: "Provider ID", Text: t.ProviderID},
 		{Label: "System", Text: strings.TrimSpace(t.System.Vendor + " " + t.System.Model)},
 		{Label: "System serial", Text: cmp.Or(t.System.Serial, "unknown")},

@@ -23,7 +23,7 @@ func TestDeadNodeHasOneTicket(t *testing.T) {
 		"agent reports":      {texts{`hosts: [{status: {conditions: [{status: "True"}]}}]`}, 0, nil},
 		"cordoned":           {texts{`nodes: [{spec: {unschedulable: true}}]`}, 0, nil},
 		"on hold afterwards": {texts{fleettest.Requested, fleettest.Started, fleettest.AsHold, fleettest.OwnCordon}, 1, nil},
-		"on hold before":     {texts{fleettest.Requested, fleettest.Started, fleettest.AsHold, fleettest.OwnCordon, `maintenances: [{status: {startTime: "2026-01-01T11:20:00Z"}}]`}, 0, nil},
+		"on hold before":     {texts{fleettest.Requested, fleettest.Started, fleettest.AsHold, fleettest.OwnCordon, `maintenances: [{status: {attempts: [{action: hold, actionTime: "2026-01-01T11:20:00Z"}]}}]`}, 0, nil},
 	} {
 		t.Run(name, func(t *testing.T) {
 			o := fleettest.Cluster(t, slices.Concat(texts{fleettest.WithHardware, fleettest.Silent, fleettest.LongDead}, test.changes)...)

@@ -13,7 +13,6 @@ import (
 	"github.com/fettle-dev/fettle/internal/decide/maintenance"
 	"github.com/fettle-dev/fettle/internal/decide/planner"
 	"github.com/fettle-dev/fettle/internal/decide/repair"
-	"github.com/fettle-dev/fettle/internal/decide/ticket"
 	"github.com/fettle-dev/fettle/internal/plugin/fleet"
 	"github.com/fettle-dev/fettle/internal/plugin/tickets"
 	"github.com/fettle-dev/fettle/internal/reasons"
@@ -99,7 +98,7 @@ func (e *nodeExplainer) actPassJobs(m *fettlev1alpha1.Maintenance) {
 			e.act("It waits for all pods but those of Deployments and DaemonSets. To select the jobs, set podNonInterruptLabels", e.jobsCommand(m))
 		}
 	}
-	if ticket.AwaitsSoundJobs(m) {
+	if repair.AwaitsSoundJobs(m) {
 		e.offer(rankFallback, "To start the repair sooner, evict the node's jobs", e.hints.Drain(m.Spec.NodeName))
 	}
 	if m.Spec.Repair != nil { // its settings belong to the RepairPolicy

@@ -10,7 +10,7 @@ import (
 func TestRepairsThatCannotStart(t *testing.T) {
 	type texts = []string
 	const (
-		drain    = "kubectl drain --ignore-daemonsets --delete-emptydir-data a"
+		drain    = "kubectl drain --ignore-daemonsets --delete-emptydir-data --force a"
 		resume   = "kubectl fettle repairs resume p"
 		approve  = "kubectl fettle repairs approve a"
 		finishes = `maintenances: [{spec: {repair: {finishJobs: true}}}]`

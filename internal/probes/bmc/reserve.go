@@ -35,8 +35,8 @@ func (p part) isInformation() bool { return !p.Visit && !needsService(p.Fault) }
 // group is the state of the chassis fans, or of the supplies with their own fans. The sets have results of scan.unitOf.
 type group struct {
 	failed, working sets.Set[string]
-	// out has the parts that are pulled or have no power.
-	out sets.Set[string]
+	// pulled and unpowered have not failed.
+	pulled, unpowered sets.Set[string]
 	// insufficient is the BMC's own verdict.
 	insufficient bool
 	// isRead is false if no part has a reading.
@@ -45,16 +45,16 @@ type group struct {
 
 // hasOneFailure reports whether one part is lost, and another one works.
 func (g *group) hasOneFailure() bool {
-	lost := g.failed.Union(g.out)
+	lost := g.failed.Union(g.pulled).Union(g.unpowered)
 	return lost.Len() == 1 && g.working.Difference(lost).Len() > 0 && !g.insufficient
 }
 
 // grade sets Visit after a scan: for the only failed part of its group, for a prediction, and for a lost feed or lost redundancy that
-// the agent has seen working. The BMC's report of lost redundancy needs no visit of its own if a part explains it.
+// the agent has seen working. The BMC's report of lost redundancy needs no visit of its own if a failure or a feed explains it.
 func (h history) grade(all scan, ignored []string, now time.Time) {
 	groups := map[bool]*group{}
 	for _, ofFans := range []bool{false, true} {
-		groups[ofFans] = &group{failed: sets.New[string](), working: sets.New[string](), out: sets.New[string]()}
+		groups[ofFans] = &group{failed: sets.New[string](), working: sets.New[string](), pulled: sets.New[string](), unpowered: sets.New[string]()}
 	}
 	listed := h.withUnlisted(all)
 	for _, s := range listed {
@@ -70,7 +70,7 @@ func (h history) grade(all scan, ignored []string, now time.Time) {
 		case p.Fault == InputLost:
 			p.Visit = p.Worked && !isAbsent(s)
 		case isLostRedundancy(p.Fault):
-			p.Visit = p.Worked && g.failed.Len()+g.out.Len() == 0
+			p.Visit = p.Worked && g.failed.Len()+g.unpowered.Len() == 0
 		case p.Fault == FailurePredicted:
 			p.Visit = true
 		}
@@ -90,13 +90,27 @@ func (g *group) add(all scan, s ipmi.Sensor, p part, now time.Time) {
 	switch {
 	case needsService(p.Fault):
 		g.failed.Insert(unit)
-	case p.Fault == InputLost, p.Worked && all.isGone(s) && !justVanished:
-		g.out.Insert(unit)
-	case isReadable(s) && !isSupplyFan(s):
+	case p.Worked && all.isGone(s) && !justVanished:
+		g.pulled.Insert(unit)
+	case p.Fault == InputLost:
+		g.unpowered.Insert(unit)
+	case isReadable(s) && !isSupplyFan(s) && !all.isSummary(s):
 		if o := all.observe(s, p.Seen); o.works && (o.present || unit != s.Name) {
 			g.working.Insert(unit)
 		}
 	}
+}
+
+// isSummary reports whether the sensor of a supply names none, although others do.
+func (all scan) isSummary(s ipmi.Sensor) bool {
+	namesSupply := func(other ipmi.Sensor) bool { return !isChassisFan(other) && all.unitOf(other) != other.Name }
+	return !isChassisFan(s) && !namesSupply(s) && slices.ContainsFunc(all, namesSupply)
+}
+
+// hasWorkingSupply reports whether the supply of a fan is known, and works.
+func (all scan) hasWorkingSupply(fan ipmi.Sensor) bool {
+	own := slices.DeleteFunc(slices.Clone(all), func(s ipmi.Sensor) bool { return !isSupplyStatus(s) || all.unitOf(s) != all.unitOf(fan) })
+	return own.suppliesWork()
 }
 
 // withUnlisted adds the failed parts that the BMC no longer lists, without a reading.
@@ -118,20 +132,25 @@ func (h history) withUnlisted(all scan) scan {
 func isChassisFan(s ipmi.Sensor) bool { return s.Type == types.SensorTypeFan && !isSupplyFan(s) }
 
 var (
-	// numberedSupply matches names such as "PS2 Status", SPD_FAN_PSU2 and "PSU B".
-	numberedSupply = regexp.MustCompile(`(?i)(?:psu|pws|supply|(?:^|[^a-z])(?:p/?s|pwr))[ _]?0*(\d+|[a-z](?:[ _]|$))`)
+	// numberedSupply matches names such as "PS2 Status", "GPU PSU B" and SPD_FAN_PSU2.
+	numberedSupply = regexp.MustCompile(`(?i)^(.*?)(?:psu|pws|(?:power ?)?supply|(?:^|[^a-z])(?:p/?s|pwr))[ _]?0*(\d+|[a-z](?:[ _]|$))`)
 	// rotorName matches names such as Fan1A, "Fan1B RPM", Fan_SYS0_1 and "FAN2 Rear".
-	rotorName = regexp.MustCompile(`(?i)^(.*\d)(?:[ _.-]?(?:[a-z]|front|rear|inlet|outlet)|[_.-]\d)([ _](?:rpm|speed|tach))?$`)
+	rotorName = regexp.MustCompile(`(?i)^(.*\d)(?:[ _.-]?(?:[a-z]|front|rear|inlet|outlet|(?:tach|rotor)\d)|[_.-]\d)([ _](?:rpm|speed|tach))?$`)
 )
 
 // unitOf returns the same name for the sensors of one supply, and for the two rotors of one fan. Entities do not show a fan, because
 // many BMCs give all of them the same one.
 func (all scan) unitOf(s ipmi.Sensor) string {
 	if !isChassisFan(s) {
-		if number := numberedSupply.FindStringSubmatch(s.Name); number != nil {
-			return entityNames[entitySupply] + " " + strings.ToLower(strings.Trim(number[1], " _"))
+		match := numberedSupply.FindStringSubmatch(s.Name)
+		if match == nil {
+			return cmp.Or(all.partOf(s), s.Name)
 		}
-		return cmp.Or(all.partOf(s), s.Name)
+		shelf := match[1]
+		if isSupplyFan(s) { // its name starts with what it measures
+			shelf = ""
+		}
+		return shelf + entityNames[entitySupply] + " " + strings.ToLower(strings.Trim(match[2], " _"))
 	}
 	module := rotorName.ReplaceAllString(s.Name, "$1$2")
 	rotors := 0

@@ -178,7 +178,7 @@ func (all scan) observeFan(s ipmi.Sensor, seen bool) observation {
 	switch state := decodeGeneric(s); {
 	case state == partWorks:
 		return observation{present: !isSupplyFan(s), works: true} // the supply's own sensor reports its removal
-	case isSupplyFan(s) && !all.suppliesWork():
+	case isSupplyFan(s) && !all.suppliesWork() && !all.hasWorkingSupply(s):
 	case state == partFailed, state == partOffLine && (seen || !all.mayBeUnusedBay(s)):
 		return observation{fault: FanFailed}
 	}
@@ -197,7 +197,7 @@ func (all scan) mayBeUnusedBay(fan ipmi.Sensor) bool {
 }
 
 // suppliesWork reports whether every supply is known to be powered. Otherwise the fan of one may stand still, and the
-// records do not reliably show of which.
+// records do not always show of which.
 func (all scan) suppliesWork() bool {
 	mayBeOff := func(s ipmi.Sensor) bool {
 		if s.Type != types.SensorTypeFan && s.ReadingType == readsRedundancy {

@@ -62,6 +62,7 @@ func TestSecurityUpdateByFriday(t *testing.T) {
 		}
 		return errors.New("the job runs")
 	})
+	expectCode(t, c.shell(t, reboot), 0, "has passed on", "exists already")
 	must.NoError(t, client.IgnoreNotFound(c.Client.Delete(t.Context(), job, client.GracePeriodSeconds(0))))
 	c.awaitOutput(t, []string{"history", busy}, "reboot: Succeeded")
 	c.awaitOutput(t, []string{"status"}, "Nothing needs a person")
@@ -90,6 +91,7 @@ func TestPlanATechniciansVisit(t *testing.T) {
 	inOrder(t, c.shell(t, list).Stdout, node, "technician", "FanRedundancyLost", "FAN3")
 	expectCode(t, c.shell(t, hold), 0, "does not start before", "Waiting (Scheduled)")
 	c.expectNode(t, f, 0, false, 0)
+	inOrder(t, c.shell(t, list).Stdout, node, "r12", "not before")
 	inOrder(t, c.shell(t, ticket).Stdout, "replace the fan", "FAN3", "jobs keep running", "Rack:", "r12", "Planned hold:", "not before", "evicted after")
 
 	expectCode(t, c.shell(t, hold+" --not-before 1s --wait"), 0)

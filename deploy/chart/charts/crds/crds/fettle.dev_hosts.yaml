@@ -298,6 +298,14 @@ spec:
                         weight instead or a silence has ended, and Reconfigured if the check was turned off or its severity was lowered.
                       maxLength: 32
                       type: string
+                    faultySince:
+                      description: faultySince is set for an open fault that continues
+                        another of the same part. It is when the first of them started.
+                      format: date-time
+                      maxItems: 0
+                      minItems: 1
+                      pattern: ^([1-8][0-9]{3}-[0-9]{2}-[0-9]{2}T([01][0-9]|2[0-3]):[0-5][0-9]:[0-5][0-9](\.[0-9]{1,9})?(Z|[+-]([01][0-9]|2[0-3]):[0-5][0-9])|9[0-9]{3}-[0-9]{2}-[0-9]{2}T([01][0-9]|2[0-3]):[0-5][0-9]:[0-5][0-9](\.[0-9]{1,9})?Z)$
+                      type: string
                     firstStart:
                       description: firstStart is when the first occurrence started,
                         if there were several.
