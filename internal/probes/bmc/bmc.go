@@ -190,7 +190,7 @@ func (p *probe) describeFaults() (r health.Result, found bool) {
 			}
 		}
 	}
-	all := append(urgent, information...)
+	all := slices.Concat(urgent, information)
 	var clauses []string
 	for _, one := range all {
 		namesPart := func(other health.Result) bool { return other.Reason == one.Reason && other.Codes == "" }
