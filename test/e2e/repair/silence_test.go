@@ -34,7 +34,7 @@ func TestOnCallOverrulesAFalseAlarm(t *testing.T) {
 	await.For(c.t, "both quarantines", isOut("gpu-17"), isOut("gpu-18"))
 	sound.fettle("ticket gpu-17"+onCall, 0, "silence gpu-17 Xid54 --part "+serialOf(7))
 	start := time.Now()
-	sound.fettle("silence gpu-17 Xid54 --for=7d --comment=loose-sensor --part="+serialOf(7)+onCall, 0, "Xid54 on "+serialOf(7), "1 node and 1 open fault")
+	sound.fettle("silence gpu-17 Xid54 --for=7d --comment=loose-sensor --part="+serialOf(7)+onCall, 0, "Xid54 on "+serialOf(7), "1 node and 1 open fault", "release gpu-17")
 	await.For(c.t, "the end of the taint", tainted("gpu-17", false))
 	t.Logf("the taint was gone after %s", time.Since(start))
 	await.For(c.t, "the return", c.inService("gpu-17"), isOut("gpu-18"))
@@ -45,6 +45,7 @@ func TestOnCallOverrulesAFalseAlarm(t *testing.T) {
 		t.Errorf("a single run ignores the silence: %s", out)
 	}
 
+	sound.fettle("release gpu-17 --wait"+onCall, 0, "released from XidFatal")
 	sound.fettle("silence end "+c.kubectl("get", "silences", "--output=name")+onCall, 0, "ended")
 	sound.run("timeout 300 sh -c 'while grep -q expires /var/lib/fettle/health.json; do sleep 0.2; done'")
 	sound.log.Print("NVRM: Xid (PCI:0000:61:00): 54, pid=4711, Auxiliary power is not connected")
