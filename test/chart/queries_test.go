@@ -105,7 +105,7 @@ func exportedMetrics(t *testing.T) map[string]metric {
 	for _, name := range []string{"up", "process_start_time_seconds", "process_resident_memory_bytes", "process_cpu_seconds_total"} {
 		all[name] = metric{labels: []string{"job", "instance", "pod", "node"}}
 	}
-	all["ALERTS"] = metric{[]string{"alertname", "alertstate", "severity", "node", "ticket", "serving"}, "FettleTicket is firing only after a fault."}
+	all["ALERTS"] = metric{[]string{"alertname", "alertstate", "severity", "node", "ticket", "serving"}, "FettleTicket is firing only after a fault, and serving can be true."}
 	row := regexp.MustCompile("(?m)^\\| `(\\w+)` \\| (gauge|counter|histogram) \\| (.*?) \\| (.*) \\|$")
 	for page, targetLabels := range map[string]string{"metrics": " job instance pod node", "controller-metrics": " job instance pod"} {
 		for _, found := range row.FindAllStringSubmatch(read(t, "../../docs/reference/"+page+".md"), -1) {

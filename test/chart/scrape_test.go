@@ -94,7 +94,8 @@ func checkLabelValues(t *testing.T, p prometheus, where string, s selector, help
 		for value := range strings.SplitSeq(found[2], "|") {
 			scraped := slices.ContainsFunc(series, func(labels map[string]string) bool { return labels[found[1]] == value })
 			isVariable := value == "gpu" || value == "hello"
-			if !scraped && !isVariable && !slices.Contains(word.FindAllString(help, -1), value) {
+			isAbsent := value == ""
+			if !scraped && !isVariable && !isAbsent && !slices.Contains(word.FindAllString(help, -1), value) {
 				t.Errorf("%s: %s has no series with %s=%q", where, s.metric, found[1], value)
 			}
 		}

@@ -477,20 +477,20 @@ FettleTicket:
     labels: {node: gpu, reason: XidFatal, ticket_group: incident}
   - name: a serving node has a worse ticket for a while
     series:
-      'fettle_ticket{node="gpu",ticket="a",serving="true"}': 1x19 stale _x7 1x11 stale
-      'fettle_ticket{node="gpu",ticket="b"}': _x20 1x7 stale
+      'fettle_ticket{node="gpu",reason="FanRedundancyLost",ticket="a",serving="true"}': 1x19 stale _x7 1x11 stale
+      'fettle_ticket{node="gpu",reason="XidFatal",ticket="b"}': _x20 1x7 stale
       'fettle_series_omitted': 0x100
     firesAt: 10
     endsAt: 40
-    labels: {node: gpu, ticket: a, serving: "true"}
+    labels: {node: gpu, reason: FanRedundancyLost, ticket: a, serving: "true"}
   - name: a repaired ticket resolves although the node gets another
     series:
-      'fettle_ticket{node="gpu",ticket="b"}': 1x19 stale
-      'fettle_ticket{node="gpu",ticket="a",serving="true"}': _x20 1x4 stale
+      'fettle_ticket{node="gpu",reason="XidFatal",ticket="b"}': 1x19 stale
+      'fettle_ticket{node="gpu",reason="FanRedundancyLost",ticket="a",serving="true"}': _x20 1x4 stale
       'fettle_series_omitted': 0x100
     firesAt: 10
     endsAt: 20
-    labels: {node: gpu, ticket: b}
+    labels: {node: gpu, reason: XidFatal, ticket: b}
   - name: the node returns at once
     series: {'fettle_ticket{node="gpu"}': 1x2 stale, 'fettle_series_omitted': 0x100}
 FettleTicketsOmitted:
