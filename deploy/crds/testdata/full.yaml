@@ -103,7 +103,8 @@ status:
   stoppedDRADriver: gpu.nvidia.com
   faults:
   - {check: c, reason: R, part: p, serial: s, class: Broken, start: "2024-01-01T00:00:00Z", end: "2024-01-01T00:00:00Z", endedBy: Released,
-     repeats: 1, firstStart: "2024-01-01T00:00:00Z", remembered: true, releaseID: i, silenced: true, codes: [Xid1], pods: [a/b]}
+     repeats: 1, firstStart: "2024-01-01T00:00:00Z", remembered: true, releaseID: i, silenced: true, codes: [Xid1], pods: [a/b],
+     podList: Complete, faultySince: "2024-01-01T00:00:00Z"}
   workloads: [{workload: {kind: Job, namespace: a, name: b}, inferred: true, check: c, reason: R, part: p, start: "2024-01-01T00:00:00Z"}]
   faultsSince: "2024-01-01T00:00:00Z"
   hardware:
@@ -507,6 +508,7 @@ status:
     time: "2024-01-01T00:00:00Z"
     providerID: p
     kernelVersion: k
+    faultySince: "2024-01-01T00:00:00Z"
     gpuDriver: d
     location: {clique: c, chassis: c, tray: "0", slot: "1"}
     system: {vendor: v, model: m, serial: s, biosVersion: b}
@@ -604,3 +606,13 @@ status:
   resumeTime: "2024-01-01T00:00:00Z"
   conditions:
   - {type: Ready, status: "True", reason: R, message: m, observedGeneration: 1, lastTransitionTime: "2024-01-01T00:00:00Z"}
+---
+apiVersion: fettle.dev/v1alpha1
+kind: Maintenance
+metadata: {name: not-before}
+spec: {nodeName: a, reason: r, steps: [{hold: {}}], notBefore: "2024-01-01T00:00:00Z"}
+---
+apiVersion: fettle.dev/v1alpha1
+kind: Maintenance
+metadata: {name: evict-after}
+spec: {nodeName: a, reason: r, steps: [{hold: {}}], evictAfter: "2024-01-01T00:00:00Z"}
