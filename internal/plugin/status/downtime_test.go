@@ -76,8 +76,8 @@ func TestStatusHasOneEntryForOneCause(t *testing.T) {
 			"node a (RebootOverdue): " + since + ", after repair m, step reboot; was due back by 2026-01-01T12:29:00Z (in the ticket list: 1 dead node)", ""},
 		"repair, quarantined": {with(request, longOff, timedOut, texts{fleettest.AsRepair, fleettest.MuchLater}),
 			"node a (StepsFailed): Quarantined, from repairpolicy/p: " + since + ", after repair m, step reboot; was due back by 2026-01-01T12:29:00Z; firmware", ""},
-		"repair of a dead node":  {with(texts{fleettest.Requested, fleettest.Started, fleettest.AsRepair}, longOff), "", "node a (DownForMaintenance): repair m"},
-		"on hold and running":    {texts{fleettest.Requested, fleettest.Started, fleettest.AsHold, fleettest.Drained}, "", ""},
+		"repair of a dead node": {with(texts{fleettest.Requested, fleettest.Started, fleettest.AsRepair}, longOff), "", "node a (DownForMaintenance): repair m"},
+		"on hold and running":   {texts{fleettest.Requested, fleettest.Started, fleettest.AsHold, fleettest.Drained}, "", ""},
 		"on hold and turned off": {with(texts{fleettest.Requested, fleettest.Started, fleettest.AsHold, fleettest.Drained, fleettest.MuchLater}, longOff,
 			texts{`maintenances: [{status: {attempts: [{actionTime: "2026-01-01T11:51:00Z"}]}}]`}), "", "node a (DownForMaintenance): Maintenance m, step hold"},
 
