@@ -267,6 +267,9 @@ const (
 	ConditionNoServiceNeeded = "fettle.dev/NoServiceNeeded"
 )
 
+// ReasonPending is the reason of a check that has no verdict yet.
+const ReasonPending = "Pending"
+
 // ReasonFlapping is the reason of a check whose runs have improved, but whose verdict has changed too often.
 const ReasonFlapping = "Flapping"
 

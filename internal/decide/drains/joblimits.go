@@ -74,14 +74,14 @@ func EvictsNext(m *fettlev1alpha1.Maintenance) bool {
 	if w == nil || m.Finished() || maintenance.IsCancelled(m) || !slices.Contains(beforeEviction, planner.Reason(w.Reason)) {
 		return false
 	}
-	return EvictsAllJobs(m) && maintenance.StartsWithDrain(m) && !maintenance.OnlyQuarantines(m)
+	return EvictsBrokenJobs(m) && maintenance.StartsWithDrain(m) && !maintenance.OnlyQuarantines(m)
 }
 
 // beforeEviction are the waits of a repair that no rule holds back.
 var beforeEviction = []planner.Reason{planner.MaxActive, planner.Draining}
 
-// EvictsAllJobs reports whether a Maintenance is a repair that waits for no job that its faults have broken, unless its permit keeps
+// EvictsBrokenJobs reports whether a Maintenance is a repair that waits for no job that its faults have broken, unless its permit keeps
 // them.
-func EvictsAllJobs(m *fettlev1alpha1.Maintenance) bool {
+func EvictsBrokenJobs(m *fettlev1alpha1.Maintenance) bool {
 	return m.Spec.Repair != nil && maintenance.RankOf(m) == planner.RankNow && !eviction.OwnJobs(m.Spec.PodNonInterruptLabels).Protects()
 }

@@ -57,7 +57,7 @@ func (r Rules) withUnnamed(wanted bool) Rules {
 func OfMaintenance(fleet *eviction.JobSelector, m *fettlev1alpha1.Maintenance, in *maintenance.Input, namespace string) Rules {
 	keepsJobs := in.Permit.KeepsJobs != planner.Wait{}
 	rules := RulesAt(fleet, m, keepsJobs, in.Now).sparing(fleet, m, repair.ReachOf(m, in.Health, in.Now))
-	if keepsJobs && EvictsAllJobs(m) {
+	if keepsJobs && EvictsBrokenJobs(m) {
 		rules.limit = keptForNow
 	}
 	rules.Eviction.State = maintenance.Eviction(m, in.Health, in.Now)

@@ -29,6 +29,11 @@ func (r Reach) Includes(pod *corev1.Pod) bool {
 	return !r.Limited || slices.Contains(r.Pods, pod.Namespace+"/"+pod.Name)
 }
 
+// Spared returns those of the pods, as NAMESPACE/NAME, that the faults have not broken.
+func (r Reach) Spared(pods []string) []string {
+	return slices.DeleteFunc(slices.Clone(pods), func(pod string) bool { return !r.Limited || slices.Contains(r.Pods, pod) })
+}
+
 // ReachOf returns the Reach of a repair's faults, and of all others that have broken hardware of its node. It reads the last report
 // of a silent agent too, because that agent's silence ends no job.
 func ReachOf(when []fettlev1alpha1.FaultMatch, h faults.Health, now time.Time) Reach {

@@ -190,7 +190,7 @@ func (c *Cluster) soundJobs(request *repair.Request, r *planner.Request, h fault
 	c.before(reach.Changes)
 	all := jobsOf(drains.RulesFor(c.Snapshot.Protected, m, true))
 	node := m.Spec.NodeName
-	sound := slices.DeleteFunc(slices.Clone(all.ByNode[node]), func(pod string) bool { return slices.Contains(reach.Pods, pod) })
+	sound := reach.Spared(all.ByNode[node])
 	waits = c.isBusy(all, node) && len(sound) > 0 || all.Unknown
 	all.ByNode = map[string][]string{node: sound}
 	return all, waits

@@ -111,6 +111,20 @@ func TestRepairPolicies(t *testing.T) {
 	}
 }
 
+func TestRepairNamesTheSoundJobsThatItWaitsFor(t *testing.T) {
+	c := faultyCluster(1)
+	c.Hosts[0].Status.Health.Checks[0].Subjects = []string{"gpu0"}
+	c.Hosts[0].Status.Faults = []fettlev1alpha1.HostFault{{Check: "gpu", Reason: "GPULost", Part: "gpu0", Pods: []string{"ns/hit"}, PodList: fettlev1alpha1.PodsComplete}}
+	c.Jobs = func(labels.Selector) view.Jobs {
+		return view.Jobs{ByNode: map[string][]string{"n0": {"ns/hit", "ns/sound"}}}
+	}
+	policy := parse[fettlev1alpha1.RepairPolicy]("p", strings.Replace(afterJobs, "finishJobs: true, ", "urgency: Urgent, ", 1))
+	policies, _ := Repairs(c, Change{RepairPolicies: []*fettlev1alpha1.RepairPolicy{policy}}, now)
+	if r := policies[0].Repairs[0]; fmt.Sprintf("%s %v", r.WaitingFor, r.Jobs) != "NonInterruptPodsRunning [ns/sound]" {
+		t.Errorf("got %+v", r)
+	}
+}
+
 func TestMaintenances(t *testing.T) {
 	const reboot = "steps: [{reboot: {}}]"
 	for _, tc := range []struct {

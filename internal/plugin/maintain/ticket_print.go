@@ -28,17 +28,17 @@ func printTickets(s *session.Session, list tickets.Listing) {
 }
 
 func printTicketTable(s *session.Session, list tickets.Listing) {
-	table := session.NewColumns(wide(s, []string{"NODE", "AGE", "WAITS FOR", "SAFE TO SWITCH OFF", "FAULT", "PART"}, "RACK", "PLANNED HOLD", "SYSTEM SERIAL", "PROVIDER ID")...)
+	table := session.NewColumns(wide(s, []string{"NODE", "AGE", "WAITS FOR", "SAFE TO SWITCH OFF", "FAULT", "PART"}, "SYSTEM SERIAL", "PROVIDER ID", "RACK", "PLANNED HOLD")...)
 	for i := range list.Tickets {
 		t := &list.Tickets[i]
 		if r := t.Rack; r != nil {
 			table.Add(fmt.Sprintf("%s and %d more", t.Node, len(r.Nodes)-1), fleet.Age(t.WaitsSince(), t.Time), t.WaitsFor, r.CountSafe(),
-				commaList(r.Reasons...), "rack "+r.Name, r.Name, t.PlannedHold.Dates(), "", "")
+				commaList(r.Reasons...), "rack "+r.Name, "", "", r.Name, t.PlannedHold.Dates())
 			continue
 		}
 		faults, faulty := t.OpenWork()
 		table.Add(t.Node, fleet.Age(t.WaitsSince(), t.Time), t.WaitsFor, t.SafeToSwitchOff.Word(), commaList(faults...),
-			session.Some(faulty, tickets.MaxListedParts), t.RackName, t.PlannedHold.Dates(), t.System.Serial, t.ProviderID)
+			session.Some(faulty, tickets.MaxListedParts), t.System.Serial, t.ProviderID, t.RackName, t.PlannedHold.Dates())
 	}
 	s.PrintColumns(table)
 	if open := list.OpenNodes(); len(open) > 0 {

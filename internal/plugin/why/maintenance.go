@@ -78,7 +78,7 @@ func (e *nodeExplainer) actPassJobs(m *fettlev1alpha1.Maintenance) {
 		return
 	}
 	isUrgentQuarantine := func(other *fettlev1alpha1.Maintenance) bool {
-		return other != m && other.Quarantines() && drains.EvictsAllJobs(other) && !repair.ReachOf(other, faults.Of(e.node, e.host), e.Now).Limited
+		return other != m && other.Quarantines() && drains.EvictsBrokenJobs(other) && !repair.ReachOf(other, faults.Of(e.node, e.host), e.Now).Limited
 	}
 	if drains.NextEviction(e.history) != nil || slices.ContainsFunc(e.history, isUrgentQuarantine) {
 		return
