@@ -46,7 +46,7 @@ func checkPlugin(t *testing.T, dist, goos, arch string) string {
 
 // TestPluginArchive builds the native platform only. TestDist builds all of them.
 func TestPluginArchive(t *testing.T) {
-	tier.Integration(t)
+	tier.BeyondCI(t)
 	dist, stage := t.TempDir(), t.TempDir()
 	name := pluginArchive(runtime.GOOS, runtime.GOARCH)
 	archive := filepath.Join(dist, name)

@@ -116,8 +116,9 @@ level-vm:
 	@$(call gotestsum,vm) -p=1 $(VM)
 level-cluster:
 	@$(call gotestsum,cluster) $(CLUSTER)
+# With more tests at a time, a slow machine starves their API servers, and controllers lose their Leases.
 level-e2e:
-	@$(call gotestsum,e2e) -p=2 -parallel=8 $(call packages,$(E2E),$(VM) $(CLUSTER))
+	@$(call gotestsum,e2e) -p=2 -parallel=4 $(call packages,$(E2E),$(VM) $(CLUSTER))
 level-unit:
 ifeq ($(IS_CI),)
 	@CGO_ENABLED=1 $(call gotestsum,unit) -race -p=4 -parallel=4 $(UNIT)

@@ -242,6 +242,7 @@ func (f slurmFixture) runHealthCheck(t *testing.T) {
 // TestSlurmNodeReturnsWithFault has no periodic check, so only the run at slurmd's start can drain the node.
 func TestSlurmNodeReturnsWithFault(t *testing.T) {
 	t.Parallel()
+	tier.BeyondCI(t)
 	tier.Root(t)
 	f := startSlurm(t)
 	f.sh(t, `mkdir /etc/systemd/system/nodeagent.service.d

@@ -11,6 +11,7 @@ import (
 	"github.com/fettle-dev/fettle/test/manual"
 	"github.com/fettle-dev/fettle/test/must"
 	"github.com/fettle-dev/fettle/test/programs"
+	"github.com/fettle-dev/fettle/test/tier"
 )
 
 // TestOwnerOfAnEvictedJobSeesTheCause runs the controller with the chart's permissions, and reads with the role edit of one namespace.
@@ -61,6 +62,7 @@ spec:
 func TestCrashedPodLeavesWithTheSettingsOfTheGuide(t *testing.T) {
 	const guide = "docs/guides/gpu-fleet.md"
 	t.Parallel()
+	tier.BeyondCI(t)
 	c := newCluster(t, "")
 	must.NoError(t, c.helm.Install(t.Context(), "--set=webhook.enabled=false", "--values=../../deploy/chart/values-gpu-fleet.yaml"))
 	c.runController(t, "0")

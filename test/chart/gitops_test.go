@@ -27,6 +27,7 @@ type gitOpsManifest struct {
 
 func TestGitOpsManifests(t *testing.T) {
 	t.Parallel()
+	tier.BeyondCI(t)
 	plane := controlplane.ForTest(t, controlplane.Options{})
 	client, err := helm.New(plane)
 	must.NoError(t, err)

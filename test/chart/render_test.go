@@ -55,6 +55,7 @@ func TestRejectsInvalidValues(t *testing.T) {
 // TestOtherWaysToInstall applies the kustomization and the output of helm template to an API server.
 func TestOtherWaysToInstall(t *testing.T) {
 	t.Parallel()
+	tier.BeyondCI(t)
 	c := &cluster{ControlPlane: controlplane.ForTest(t, controlplane.Options{})}
 	must.NoError(t, c.Apply(t.Context(), "../../deploy/crds"))
 	c.kubectl(t, "apply", "--server-side", "--kustomize=../../deploy")

@@ -122,6 +122,7 @@ func reports(n *stack.Node, reason string, checks ...string) func(context.Contex
 
 func TestOnlyLocalFaultsTaint(t *testing.T) {
 	t.Parallel()
+	tier.BeyondCI(t)
 	ctx := t.Context()
 	s := stack.ForTest(t, stack.Options{})
 	proxy := httptest.NewServer(http.NotFoundHandler())

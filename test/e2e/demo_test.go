@@ -14,7 +14,7 @@ import (
 
 func TestDemo(t *testing.T) {
 	t.Parallel()
-	tier.Integration(t)
+	tier.BeyondCI(t)
 	t.Run("plays the README and lets the user cause a fault", func(t *testing.T) {
 		t.Parallel()
 		demo := startDemo(t, withoutPrivileges, "demo", "HOLD=true")

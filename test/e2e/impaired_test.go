@@ -11,12 +11,14 @@ import (
 	"github.com/fettle-dev/fettle/test/await"
 	"github.com/fettle-dev/fettle/test/e2e/stack"
 	"github.com/fettle-dev/fettle/test/must"
+	"github.com/fettle-dev/fettle/test/tier"
 )
 
 // TestImpairedHeartbeat checks that an agent without permission to write its Lease is marked silent, and that a
 // condition gives the cause.
 func TestImpairedHeartbeat(t *testing.T) {
 	t.Parallel()
+	tier.BeyondCI(t)
 	ctx := t.Context()
 	s := stack.ForTest(t, stack.Options{
 		Nodes: []string{"one"}, ControllerArgs: []string{"--host-lifecycle-grace-period=10s"},

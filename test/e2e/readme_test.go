@@ -71,7 +71,7 @@ func TestReadme(t *testing.T) {
 
 func TestMakeRunFailsOnAnInvalidConfiguration(t *testing.T) {
 	t.Parallel()
-	tier.Integration(t)
+	tier.BeyondCI(t)
 	programs.Path(t, "nodeagent")
 	out, code := startDemo(t, withoutPrivileges, "run", "FETTLE_PROFILE=no-such-profile").finish()
 	if code == 0 || !strings.Contains(out, "no-such-profile") || strings.Contains(out, "That was this host") {

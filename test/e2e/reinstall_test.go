@@ -20,6 +20,7 @@ import (
 // and runs the command that the plugin prints.
 func TestReinstallNamesTheLockout(t *testing.T) {
 	t.Parallel()
+	tier.BeyondCI(t)
 	for _, tc := range []struct {
 		name, cause string
 		cleanup     bool

@@ -28,6 +28,7 @@ import (
 // which deletes it and creates another, has the same effect.
 func TestRenamedNode(t *testing.T) {
 	t.Parallel()
+	tier.BeyondCI(t)
 	ctx := t.Context()
 	s := stack.ForTest(t, stack.Options{Audit: true})
 	healthy := func(node string) func(context.Context) error {

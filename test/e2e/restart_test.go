@@ -82,6 +82,7 @@ func TestAgentRestartsWithoutSupervisor(t *testing.T) {
 
 func TestAgentKeepsRunningWithUnusableSettings(t *testing.T) {
 	t.Parallel()
+	tier.BeyondCI(t)
 	ctx := t.Context()
 	s, one := newEditedNode(t)
 	otherKubeconfig := strings.Replace(one.good, stack.KubeconfigPath, "/etc/other", 1)

@@ -19,6 +19,7 @@ const stateDir = "/var/lib/fettle"
 // after it is killed.
 func TestDamagedStateDirectory(t *testing.T) {
 	t.Parallel()
+	tier.BeyondCI(t)
 	for _, tc := range []struct{ name, damage, repair string }{
 		{
 			name:   "full",

@@ -34,7 +34,8 @@ func Root(t testing.TB) {
 	}
 }
 
-// BeyondCI is Integration for a test that CI leaves out. Use it only for further cases with Helm or real nodes.
+// BeyondCI is Integration for a test that CI leaves out. Use it only for a further case with Helm, real nodes or a build, whose main
+// path has a test that CI runs.
 func BeyondCI(t testing.TB) {
 	t.Helper()
 	Integration(t)

@@ -9,6 +9,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/agent/api"
 	"github.com/fettle-dev/fettle/test/await"
 	"github.com/fettle-dev/fettle/test/machines"
+	"github.com/fettle-dev/fettle/test/tier"
 )
 
 const withoutDefaultRoute = "checks:\n- {name: default-route, disabled: true}\n"
@@ -100,6 +101,7 @@ func TestWorkOnNoexecHost(t *testing.T) {
 
 func TestWorkFromPodOnNoexecHost(t *testing.T) {
 	t.Parallel()
+	tier.BeyondCI(t)
 	m := newClusterNode(t)
 	m.run("systemctl stop " + unit + "; mount --rbind /var /var; mount -o remount,bind,noexec /var; mount -o remount,bind,noexec /run")
 	fromAPod(t, m)

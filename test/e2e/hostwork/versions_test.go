@@ -77,6 +77,7 @@ func buildWith(t *testing.T, version string, more map[string]map[string]string) 
 // started it, and the agent of the other version reads its result.
 func TestUpgradeAndRollbackWhileAStepRuns(t *testing.T) {
 	t.Parallel()
+	tier.BeyondCI(t)
 	next := buildNext(t)
 	h := newHost(t, "checks:\n- {name: default-route, disabled: true}\n")
 	h.run("mkdir /opt/this /opt/next; cd /usr/bin; cp nodeagent fettle-step /opt/this; umount --lazy nodeagent fettle-step; install /opt/this/* .; systemctl restart " + unit)

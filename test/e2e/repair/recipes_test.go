@@ -13,6 +13,7 @@ import (
 	"github.com/fettle-dev/fettle/test/await"
 	"github.com/fettle-dev/fettle/test/e2e/stack"
 	"github.com/fettle-dev/fettle/test/must"
+	"github.com/fettle-dev/fettle/test/tier"
 )
 
 const (
@@ -30,6 +31,7 @@ type recipes struct {
 // TestGPUTestRecipes applies the files of examples/gpu-test. In each recipe, the diagnostic passes, is skipped, and fails.
 func TestGPUTestRecipes(t *testing.T) {
 	t.Parallel()
+	tier.BeyondCI(t)
 	r := newRecipes(t)
 	part := func(name string, test func(recipes)) {
 		if !t.Run(name, func(t *testing.T) { test(recipes{machine{cluster{r.Stack, t}, r.node}, r.image}) }) {

@@ -20,6 +20,7 @@ import (
 	"github.com/fettle-dev/fettle/test/controlplane"
 	"github.com/fettle-dev/fettle/test/e2e/stack"
 	"github.com/fettle-dev/fettle/test/must"
+	"github.com/fettle-dev/fettle/test/tier"
 )
 
 const networkTaint = "readiness.k8s.io/network"
@@ -28,6 +29,7 @@ const networkTaint = "readiness.k8s.io/network"
 // systemd units and the controller as a process, with the chart's permissions, policies and webhook.
 func TestOldestKubernetes(t *testing.T) {
 	t.Parallel()
+	tier.BeyondCI(t)
 	ctx := t.Context()
 	f := newFleet(t, stack.Options{
 		Nodes: []string{"old-one", "old-two"}, Binaries: controlplane.OldestBinaries(t), HelmFlags: []string{"--set=exampleRules.enabled=true"},

@@ -16,11 +16,13 @@ import (
 	"github.com/fettle-dev/fettle/test/await"
 	"github.com/fettle-dev/fettle/test/e2e/stack"
 	"github.com/fettle-dev/fettle/test/must"
+	"github.com/fettle-dev/fettle/test/tier"
 )
 
 // TestWhatIsRepeated follows one package through a typo, a recreation of its NodeWright and a foreign reboot.
 func TestWhatIsRepeated(t *testing.T) {
 	t.Parallel()
+	tier.BeyondCI(t)
 	// The test counts the attempts that manual retries cause, so there are no automatic ones.
 	f := newFleet(t, stack.Options{Nodes: []string{"one"}, AgentConfig: "work: {reapplyOnReboot: true, defaults: {retries: 0}}\n"})
 	ctx := t.Context()

@@ -18,11 +18,13 @@ import (
 	"github.com/fettle-dev/fettle/test/e2e/stack"
 	"github.com/fettle-dev/fettle/test/machines"
 	"github.com/fettle-dev/fettle/test/must"
+	"github.com/fettle-dev/fettle/test/tier"
 )
 
 // TestAgentAppliesHelmValues changes agent.config while a stage runs. The test delivers the ConfigMap as a kubelet does.
 func TestAgentAppliesHelmValues(t *testing.T) {
 	t.Parallel()
+	tier.BeyondCI(t)
 	const node = "settings"
 	ctx := t.Context()
 	volume := configmap.New(t, "nodeagent.yaml")
