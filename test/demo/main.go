@@ -12,11 +12,14 @@ import (
 	"os/signal"
 	"syscall"
 
+	"github.com/go-logr/logr"
 	"github.com/spf13/cobra"
 	"k8s.io/klog/v2"
+	"sigs.k8s.io/controller-runtime/pkg/log"
 )
 
 func main() {
+	log.SetLogger(logr.Discard())  // without a logger, controller-runtime prints a stack trace after 30 seconds
 	klog.SetLogger(klog.Logger{})  // the simulated agents' watches would log the shutdown
 	signal.Ignore(syscall.SIGPIPE) // a closed pager must not prevent the cleanup
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
