@@ -240,7 +240,10 @@ func (s *setup) addComponents(ctx context.Context) error {
 	n.Agents = monitor.New(monitor.Options{
 		Leases: informers[1], Hosts: informers[2], Live: s.mgr.GetAPIReader(), Client: c, Limits: s.o.limits(),
 		PlannedDowntime: rollouts.PlannedDowntime, LastUnreachable: s.leadership.lastUnreachable,
-		Annotate:           n.Outages.StoreCoverage,
+		Annotate: func(annotations map[string]string, now time.Time) {
+			n.Outages.StoreCoverage(annotations, now)
+			rollouts.StoreUnconfirmed(annotations)
+		},
 		IsSetAside:         nodes.isSetAside,
 		HasAgentConditions: nodes.hasAgentConditions,
 		Changed:            func(node string) { n.Enqueue(node); rollouts.Enqueue(node) }, Log: s.o.Log.WithName("liveness"),

@@ -20,8 +20,7 @@ Cause a fault in another terminal, and then be the technician:
     fettle-demo break gpu-c2 memory
     kubectl wait node/gpu-c2 --for=condition=repair.fettle.dev/Quarantined
     kubectl fettle why gpu-c2
-    kubectl wait maintenances --field-selector=spec.nodeName=gpu-c2 --for=condition=SafeToSwitchOff --timeout=3m
-    kubectl fettle ticket gpu-c2
+    kubectl fettle ticket gpu-c2 --wait
     fettle-demo fix gpu-c2
     kubectl fettle wait gpu-c2
 

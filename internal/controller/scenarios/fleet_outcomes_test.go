@@ -145,7 +145,7 @@ func (g *gpuFleet) rebooted() nodeSet {
 
 // ticketList is the list of `kubectl fettle ticket`.
 func (g *gpuFleet) ticketList() []tickets.Ticket {
-	o, err := g.loader.Load(g.t.Context(), tickets.TicketParts)
+	o, err := g.loader.Load(g.t.Context(), tickets.TicketParts&^plugin.Leases) // the simulated controller skips renewals
 	must.NoError(g.t, err)
 	return tickets.List(o, plugin.Hints{}).Tickets
 }

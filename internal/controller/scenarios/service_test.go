@@ -134,7 +134,7 @@ func TestQuarantineIsDrainedAfterItsJobs(t *testing.T) {
 		s.after(2*time.Minute, s.runs("exporter", "web"), s.switchOff(q, "False", "PodDisruptionBudget"))
 		s.restart(0)
 		s.remove("pdb/default/web")
-		s.awaitState("the drain", s.runs("exporter"), s.switchOff(q, "True", "; safe to switch off"))
+		s.awaitState("the drain", s.runs("exporter"), s.switchOff(q, "True"))
 
 		s.runPod("job", "Job")
 		s.awaitState("the new pod", s.switchOff(q, "False", "default/job"))

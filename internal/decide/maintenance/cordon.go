@@ -2,7 +2,6 @@ package maintenance
 
 import (
 	corev1 "k8s.io/api/core/v1"
-	apimeta "k8s.io/apimachinery/pkg/api/meta"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/text"
@@ -27,7 +26,7 @@ func MayNeedDriver(m *fettlev1alpha1.Maintenance) bool {
 		return true
 	}
 	if m.Quarantines() {
-		return apimeta.IsStatusConditionTrue(m.Status.Conditions, fettlev1alpha1.MaintenanceSafeToSwitchOff)
+		return IsSafeToSwitchOff(m)
 	}
 	verifiesRepair := isRepair(m) && m.Status.Phase == fettlev1alpha1.MaintenanceVerifying
 	if !verifiesRepair || !IsDrained(m) {

@@ -23,7 +23,7 @@ const (
 	WorkInProgress = "WorkInProgress"
 )
 
-// Pods describes the pods of a quarantined node.
+// Pods describes the pods of a node in quarantine or on hold.
 type Pods struct {
 	// Remaining has those that a drain would wait for, and Left those that it would leave.
 	Remaining, Left []eviction.Remaining
@@ -58,10 +58,10 @@ func (v *view) switchOff() (_ metav1.ConditionStatus, reason, message string) {
 	return metav1.ConditionTrue, NoPodsRemain, safe + "no pods remain besides those of DaemonSets, the kubelet and Fettle"
 }
 
-// setSafeToSwitchOff sets the condition during a quarantine, with the rule that keeps its pods, and removes it afterwards.
+// setSafeToSwitchOff sets the condition during a quarantine or a hold, with the rule that keeps its pods, and removes it afterwards.
 func (v *view) setSafeToSwitchOff() {
 	conditions := &v.m.Status.Conditions
-	if !v.m.Quarantines() {
+	if !v.m.Quarantines() && !IsOnHold(v.m) {
 		apimeta.RemoveStatusCondition(conditions, fettlev1alpha1.MaintenanceSafeToSwitchOff)
 		return
 	}
@@ -69,7 +69,7 @@ func (v *view) setSafeToSwitchOff() {
 		v.waitFor(fettlev1alpha1.MaintenanceQuarantined, string(v.Pods.Kept.Reason), v.Pods.Kept.Message())
 	}
 	status, reason, message := v.switchOff()
-	if status == metav1.ConditionTrue {
+	if status == metav1.ConditionTrue && v.m.Quarantines() {
 		v.m.Status.HandoverTime = cmp.Or(v.m.Status.HandoverTime, &v.now)
 	}
 	apimeta.SetStatusCondition(conditions, metav1.Condition{
@@ -80,17 +80,17 @@ func (v *view) setSafeToSwitchOff() {
 // hasPods reports whether pods are known to run on the node of a quarantine.
 func hasPods(m *fettlev1alpha1.Maintenance) bool {
 	c := apimeta.FindStatusCondition(m.Status.Conditions, fettlev1alpha1.MaintenanceSafeToSwitchOff)
-	return c != nil && c.Reason == PodsRemain
+	return m.Quarantines() && c != nil && c.Reason == PodsRemain
 }
 
-// DescribeQuarantine returns the message of the Node's condition.
+// DescribeQuarantine returns the message of the Node's condition. It never calls the node safe, because it stays when the controller stops.
 func DescribeQuarantine(m *fettlev1alpha1.Maintenance) string {
 	var all []string
 	if fault := FaultOf(m); fault != nil && !strings.Contains(m.Status.Message, faults.Describe(fault)) {
 		all = append(all, faults.Describe(fault))
 	}
 	all = append(all, strings.TrimSuffix(m.Status.Message, releaseHint(m)))
-	if c := apimeta.FindStatusCondition(m.Status.Conditions, fettlev1alpha1.MaintenanceSafeToSwitchOff); c != nil {
+	if c := apimeta.FindStatusCondition(m.Status.Conditions, fettlev1alpha1.MaintenanceSafeToSwitchOff); c != nil && c.Status != metav1.ConditionTrue {
 		all = append(all, c.Message)
 	}
 	return "Maintenance " + m.Name + ": " + strings.Join(all, "; ") + releaseHint(m)
@@ -109,4 +109,18 @@ func SwitchOffCause(message string) string {
 		message = strings.TrimPrefix(message, verdict)
 	}
 	return message
+}
+
+// IsSafeToSwitchOff reports whether the condition SafeToSwitchOff is True.
+func IsSafeToSwitchOff(m *fettlev1alpha1.Maintenance) bool {
+	return apimeta.IsStatusConditionTrue(m.Status.Conditions, fettlev1alpha1.MaintenanceSafeToSwitchOff)
+}
+
+// DoubtSwitchOff sets the condition SafeToSwitchOff, which must exist, to Unknown in a shallow copy of a Maintenance.
+func DoubtSwitchOff(m *fettlev1alpha1.Maintenance, cause string) {
+	m.Status.Conditions = slices.Clone(m.Status.Conditions)
+	c := apimeta.FindStatusCondition(m.Status.Conditions, fettlev1alpha1.MaintenanceSafeToSwitchOff)
+	c.Status = metav1.ConditionUnknown
+	c.Reason = PodsUnknown
+	c.Message = unknown + cause
 }

@@ -96,8 +96,8 @@ func release(version string) *semver.Version {
 	return parsed
 }
 
-// LeaseSlack is added to the duration of a Lease, because the user's clock differs from the controller's.
-const LeaseSlack = time.Minute
+// clockSlack is how far the user's clock may differ from that of a host.
+const clockSlack = time.Minute
 
 // startTime is how long a pod, an agent or a leader may take to start before that is a problem.
 const startTime = 2 * time.Minute

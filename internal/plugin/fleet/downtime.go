@@ -196,7 +196,7 @@ func (o *Objects) admittedWork(nodeWright string, planned *fettlev1alpha1.Planne
 	if interrupted != nil && interrupted.Since.After(w.Since) {
 		w.Since = interrupted.Since.Time
 	}
-	if w.Since.Before(a.Picked.Time) || w.Since.After(o.Now.Add(LeaseSlack)) { // the host's clock is wrong
+	if w.Since.Before(a.Picked.Time) || w.Since.After(o.Now.Add(clockSlack)) { // the host's clock is wrong
 		w.Since = a.Picked.Time
 	}
 	w.Deadline = w.Since.Add(planner.RebootTime)

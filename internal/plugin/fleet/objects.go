@@ -43,8 +43,7 @@ type Objects struct {
 	Namespace   string
 	Deployments []appsv1.Deployment
 	DaemonSets  []appsv1.DaemonSet
-	// Leader and Watchdog are the controller's Leases, or nil. A controller without leader election has only the second.
-	Leader, Watchdog *coordinationv1.Lease
+	ControllerLeases
 	// Pods are the pods of the workloads. They are read only if a workload lacks ready pods.
 	Pods []corev1.Pod
 	// AgentPods are pods of the agent's DaemonSet. Only Loader.LoadNode reads them.

@@ -15,7 +15,7 @@ import (
 )
 
 // FaultParts are the parts that ListFaults uses.
-const FaultParts = fleet.Nodes | fleet.Hosts | fleet.Repairs | fleet.Rules | fleet.Watchdog
+const FaultParts = fleet.Nodes | fleet.Hosts | fleet.Repairs | fleet.Rules | fleet.Leases
 
 // FaultList has the faults that were open at some time from From to Until.
 type FaultList struct {

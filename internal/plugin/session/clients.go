@@ -97,6 +97,7 @@ func (s *Session) Kube() (kubernetes.Interface, error) {
 	if err != nil {
 		return nil, err
 	}
+	config.Wrap(s.clock.Wrap)
 	kube, err := kubernetes.NewForConfig(config)
 	if err != nil {
 		return nil, fmt.Errorf("use the kubeconfig: %w", err)
@@ -128,5 +129,5 @@ func (s *Session) Loader() (*fleet.Loader, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &fleet.Loader{Kube: kube, Namespace: s.Namespace()}, nil
+	return &fleet.Loader{Kube: kube, Namespace: s.Namespace(), Clock: s.clock}, nil
 }

@@ -59,6 +59,7 @@ type Session struct {
 	config func() (*rest.Config, error)
 	// access is shared with the session's copies, one of which draws each frame of a watch.
 	access *access
+	clock  *fleet.ServerClock
 	// inTerminal is true if In is a terminal, which echoes the answer to a question.
 	inTerminal bool
 	answers    *bufio.Reader
@@ -69,7 +70,7 @@ func New(program string, in io.Reader, out, errOut io.Writer) *Session {
 	s := &Session{
 		Program: program, In: in, Out: text.NewWriter(out), ErrOut: text.NewWriter(errOut), Output: Table,
 		Terminal: isTerminal(out) && enableSequences(out) && os.Getenv("TERM") != "dumb", inTerminal: isTerminal(in),
-		flags: genericclioptions.NewConfigFlags(true), access: &access{}, answers: bufio.NewReader(in),
+		flags: genericclioptions.NewConfigFlags(true), clock: &fleet.ServerClock{}, access: &access{}, answers: bufio.NewReader(in),
 	}
 	s.Color = s.Terminal && os.Getenv("NO_COLOR") == ""
 	s.config = sync.OnceValues(s.loadConfig)

@@ -4,7 +4,6 @@ import (
 	"slices"
 	"time"
 
-	coordinationv1 "k8s.io/api/coordination/v1"
 	"k8s.io/utils/ptr"
 
 	"github.com/fettle-dev/fettle/internal/plugin/fleet"
@@ -16,25 +15,10 @@ const (
 	controllerSelector = nameLabel + "=" + controllerName
 )
 
-func valid(o *fleet.Objects, lease *coordinationv1.Lease) bool {
-	if lease == nil || lease.Spec.RenewTime == nil {
-		return false
-	}
-	return o.Now.Sub(lease.Spec.RenewTime.Time) < time.Duration(ptr.Deref(lease.Spec.LeaseDurationSeconds, 0))*time.Second+fleet.LeaseSlack
-}
-
-func leader(o *fleet.Objects) string {
-	if !valid(o, o.Leader) {
-		return ""
-	}
-	return ptr.Deref(o.Leader.Spec.HolderIdentity, "")
-}
-
 // ControllerProblem returns a problem if no controller is active. It reports nothing if the Leases may be unreadable.
 func ControllerProblem(o *fleet.Objects, hints fleet.Hints) *Problem {
-	unelected := valid(o, o.Watchdog) && !valid(o, o.Leader)
-	unread := o.Leader == nil && (len(o.Unread) > 0 || o.Namespace == "")
-	if leader(o) != "" || unelected || unread {
+	unread := o.Leader == nil && (len(o.Unread) > 0 || o.LeaderError != nil || o.Namespace == "")
+	if o.HasActiveController() || unread {
 		return nil
 	}
 	p := &Problem{

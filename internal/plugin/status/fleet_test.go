@@ -24,7 +24,7 @@ func TestStatusProblems(t *testing.T) {
 		"Stalled is not repeated":        {texts{`nodeWrights: [{status: {conditions: [{type: Stalled, status: "True", reason: Halted}]}}]`}, ""},
 		"no agent by design":             {texts{`hosts: []`, `daemonSets: [{spec: {template: {spec: {nodeSelector: {pool: cpu}}}}}]`}, ""},
 		"released Lease":                 {texts{`leader: {spec: {holderIdentity: ""}}`}, "controller NoLeader"},
-		"no leader election":             {texts{`{leader: null, watchdog: {spec: {renewTime: "2026-01-01T12:00:00.000000Z"}}}`}, ""},
+		"no leader election":             {texts{`{leader: null, watchdog: {spec: {leaseDurationSeconds: 25, renewTime: "2026-01-01T12:00:00.000000Z"}}}`}, ""},
 		"unready replicas":               {texts{`deployments: [{metadata: {name: controller}, spec: {replicas: 2}, status: {readyReplicas: 1}}]`}, "deployment/controller PodsNotReady"},
 		"suspended verdict":              {texts{`policy: {status: {verdict: Suspended, reason: ManyStale}}`}, "fleet ManyStale"},
 		"rule at its limit":              {texts{`rules: [{status: {conditions: [{type: AtBound, status: "True", reason: MaxTaintedReached}]}}]`}, "rule/net MaxTaintedReached"},

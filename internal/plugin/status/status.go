@@ -82,7 +82,7 @@ type Rule struct {
 func Of(o *fleet.Objects, hints fleet.Hints) Status {
 	nodes := o.Summarize()
 	s := Status{
-		Pause: o.Pause(), Components: o.Components(), Leader: leader(o), AgentVersions: o.AgentVersions(), Budget: budget(o),
+		Pause: o.Pause(), Components: o.Components(), Leader: o.ActiveLeader(), AgentVersions: o.AgentVersions(), Budget: budget(o),
 		Nodes: NodeCounts{Total: len(nodes), Verdicts: map[fleet.Verdict]int{}}, Rules: []Rule{}, Rollouts: rolloutsWithoutNodes(o), Problems: []Problem{},
 		RepairPolicies: o.ListRepairPolicies(), Maintenances: map[fettlev1alpha1.MaintenancePhase]int{}, Windows: Windows(o),
 		Expected: []Problem{}, Warnings: append(likelyCauses(o, hints), movedPartWarnings(o, hints)...),

@@ -34,7 +34,7 @@ func TestTicket(t *testing.T) {
 		"drain timed out":         {fleettest.InQuarantine(fleettest.DrainTimedOut), texts{"waitsFor:pods"}},
 		"automatic release":       {fleettest.InQuarantine(fleettest.WithEvidence, fleettest.AutoRelease), texts{"autoRelease:true"}},
 		"part without a serial":   {fleettest.InQuarantine(fleettest.WithEvidence, fleettest.AutoRelease, `maintenances: [{status: {evidence: {faultyParts: [{serial: ""}]}}}]`), texts{"!autoRelease"}},
-		"on hold":                 {texts{fleettest.Requested, fleettest.Started, fleettest.Acted, fleettest.AsHold, fleettest.OwnCordon, `maintenances: [{status: {phase: OnHold, admission: {drained: true}}}]`}, texts{"status:True", "release a"}},
+		"on hold":                 {texts{fleettest.Requested, fleettest.Started, fleettest.Acted, fleettest.AsHold, fleettest.OwnCordon, `maintenances: [{status: {phase: OnHold, admission: {drained: true}}}]`, fleettest.Emptied}, texts{"status:True", "release a"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			fleettest.InOrder(t, fleettest.AsJSON(t, Of(fleettest.Cluster(t, test.changes...), "a", "", fleettest.Hints)), test.want...)

@@ -21,7 +21,7 @@ import (
 )
 
 // TicketParts are the parts that Ticket and Tickets use.
-const TicketParts = fleet.Nodes | fleet.Hosts | fleet.Repairs
+const TicketParts = fleet.Nodes | fleet.Hosts | fleet.Repairs | fleet.Leases
 
 // Deleted is the state of a Ticket whose Node no longer exists.
 const Deleted fleet.Verdict = "Deleted"
@@ -386,10 +386,7 @@ func addHandover(o *fleet.Objects, t *Ticket, node *corev1.Node, history []*fett
 	case len(quarantines) > 0:
 		t.SafeToSwitchOff = fleet.LeastSafe(quarantines)
 	case len(active) == 1 && maintenance.IsOnHold(active[0]):
-		t.SafeToSwitchOff = fleet.Safety{Status: metav1.ConditionTrue, Message: "the node is drained and on hold"}
-		if left := maintenance.DescribePodsLeft(active[0]); left != "" {
-			t.SafeToSwitchOff = fleet.Safety{Status: metav1.ConditionFalse, Message: left}
-		}
+		t.SafeToSwitchOff = fleet.LeastSafe(active)
 	case working != nil:
 		m := fleet.SummarizeMaintenance(working)
 		t.SafeToSwitchOff = fleet.Safety{Status: metav1.ConditionFalse, Message: "Maintenance " + m.Name + " is " + m.State() + fleet.Detail(m.Detail())}

@@ -96,7 +96,7 @@ func TestPlanATechniciansVisit(t *testing.T) {
 
 	expectCode(t, c.shell(t, hold+" --not-before 1s --wait"), 0)
 	contains(t, c.shell(t, list).Stdout, "FanRedundancyLost")
-	contains(t, c.shell(t, ticket).Stdout, "Safe to switch off:  yes", "replace the fan")
+	contains(t, c.shell(t, ticket+" --wait").Stdout, "Safe to switch off:  yes", "replace the fan")
 	released := c.shell(t, release)
 	expectCode(t, released, 0)
 	contains(t, released.Stderr, "still has FanRedundancyLost on FAN3", "ticket stays open")

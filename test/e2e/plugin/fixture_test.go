@@ -37,7 +37,8 @@ type cluster struct {
 	Client client.Client
 	Kube   kubernetes.Interface
 
-	controller *process.Process
+	controller      *process.Process
+	controllerFlags []string
 }
 
 // poolLabel has the name that a test gave to addNodes.
@@ -99,8 +100,8 @@ func startCluster(ctx context.Context, controllerFlags ...string) (*cluster, err
 	if err != nil {
 		return nil, err
 	}
-	c := &cluster{ControlPlane: plane}
-	if err := c.install(ctx, controllerFlags); err != nil {
+	c := &cluster{ControlPlane: plane, controllerFlags: controllerFlags}
+	if err := c.install(ctx); err != nil {
 		c.stop()
 		return nil, err
 	}
@@ -108,7 +109,7 @@ func startCluster(ctx context.Context, controllerFlags ...string) (*cluster, err
 }
 
 // install applies the manifests without the workloads, and starts the controller.
-func (c *cluster) install(ctx context.Context, controllerFlags []string) error {
+func (c *cluster) install(ctx context.Context) error {
 	root, err := programs.RepoRoot()
 	if err != nil {
 		return err
@@ -134,6 +135,10 @@ func (c *cluster) install(ctx context.Context, controllerFlags []string) error {
 	if c.Kube, err = kubernetes.NewForConfig(c.Config()); err != nil {
 		return err
 	}
+	return c.startController()
+}
+
+func (c *cluster) startController() error {
 	binary, err := programs.Find("controller")
 	if err != nil {
 		return err
@@ -143,7 +148,7 @@ func (c *cluster) install(ctx context.Context, controllerFlags []string) error {
 		return err
 	}
 	c.controller, err = process.Start(process.Spec{
-		Command: append([]string{binary, "--kubeconfig=" + kubeconfig, "--leader-elect", "--metrics-bind-address=0", "--health-probe-bind-address=0"}, controllerFlags...),
+		Command: append([]string{binary, "--kubeconfig=" + kubeconfig, "--leader-elect", "--metrics-bind-address=0", "--health-probe-bind-address=0"}, c.controllerFlags...),
 		Log:     filepath.Join(c.Dir(), "fettle-controller.log"),
 	})
 	return err

@@ -12,6 +12,8 @@ import (
 
 	"github.com/go-logr/logr"
 	policyv1 "k8s.io/api/policy/v1"
+	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/apimachinery/pkg/util/sets"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/fettle-dev/fettle/internal/controller/nodewrights"
@@ -67,6 +69,8 @@ type Executor struct {
 	background sync.WaitGroup
 	// newParts has the names of the nodes whose parts have changed since their last reconcile.
 	newParts sync.Map
+
+	confirmations confirmations
 }
 
 // New returns an Executor. It does nothing until Run is called.
@@ -81,6 +85,8 @@ func New(o Options) *Executor {
 		pods:       follow.Pods(o.Watches, o.Triggers.Enqueue),
 		budgets:    follow.Budgets(o.Watches, o.Triggers.Enqueue),
 		drainSlots: make(chan struct{}, maxConcurrentDrains),
+
+		confirmations: confirmations{uids: sets.New[types.UID]()},
 	}
 }
 
