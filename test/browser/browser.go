@@ -60,8 +60,7 @@ func Open(t *testing.T, address string) *Page {
 	parsed, err := url.Parse(address)
 	must.NoError(p.t, err)
 	p.failOnFaults("http://" + parsed.Host + "/")
-	_, err = chromedp.Call(ctx, emulation.SetFocusEmulationEnabled, emulation.SetFocusEmulationEnabledParams{Enabled: true})
-	must.NoError(p.t, err)
+	p.emulateFocus(true)
 	p.Do(chromedp.Navigate(address))
 	return p
 }
@@ -174,6 +173,24 @@ func (p *Page) AwaitText(selector string, texts ...string) {
 			p.t.Fatalf("no %q in %s:\n%s", texts[missing], selector, got)
 		}
 	}
+}
+
+// Hide puts the page in the background, as a change to another tab does.
+func (p *Page) Hide() {
+	p.t.Helper()
+	p.emulateFocus(false)
+	for _, state := range []page.SetWebLifecycleStateState{"frozen", "active"} { // the page stays hidden
+		_, err := chromedp.Call(p.ctx, page.SetWebLifecycleState, page.SetWebLifecycleStateParams{State: state})
+		must.NoError(p.t, err)
+	}
+}
+
+// Show brings the page back after Hide.
+func (p *Page) Show() { p.emulateFocus(true) }
+
+func (p *Page) emulateFocus(enabled bool) {
+	_, err := chromedp.Call(p.ctx, emulation.SetFocusEmulationEnabled, emulation.SetFocusEmulationEnabledParams{Enabled: enabled})
+	must.NoError(p.t, err)
 }
 
 // Prefer sets a media feature, such as prefers-color-scheme, and resets the others.

@@ -10,6 +10,7 @@ import (
 	"net/http"
 	"os"
 	"sync/atomic"
+	"syscall"
 	"testing"
 	"time"
 
@@ -221,6 +222,12 @@ func (c *ControlPlane) StopAPIServer() {
 		c.apiServer = nil
 	}
 }
+
+// SignalAPIServer sends a signal to the API server, such as SIGSTOP to freeze it.
+func (c *ControlPlane) SignalAPIServer(signal syscall.Signal) { c.apiServer.Signal(signal) }
+
+// SignalEtcd is SignalAPIServer for etcd.
+func (c *ControlPlane) SignalEtcd(signal syscall.Signal) { c.etcd.Signal(signal) }
 
 func (c *ControlPlane) killAll() {
 	for _, p := range []*process.Process{c.scheduler, c.controllerManager, c.apiServer, c.etcd} {

@@ -2,87 +2,23 @@ package ui
 
 import (
 	"context"
+	"errors"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
-	apierrors "k8s.io/apimachinery/pkg/api/errors"
-	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/labels"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
-	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
-	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
-	readinessv1alpha1 "github.com/fettle-dev/fettle/api/readiness/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/plugin/fleet"
 )
 
 const (
 	// minInterval is the shortest time between two updates of the page. Changes within it share one update.
 	minInterval = 500 * time.Millisecond
-	// pollInterval is the time between reads of what is not watched: workloads, Leases, and the pods of drains and dead nodes.
-	pollInterval = 10 * time.Second
+	// refusalTime is how long a kind that the user could read must be refused until the page goes on without it.
+	refusalTime = time.Minute
 )
-
-// kind is a watched part of fleet.Objects.
-type kind struct {
-	list client.ObjectList
-	fill func(*fleet.Objects, *collection)
-	// topic is omitted if the user may not read the kind.
-	topic topic
-	// optional is true if a cluster may lack the kind.
-	optional bool
-}
-
-var kinds = []kind{
-	{&fettlev1alpha1.HostList{}, func(o *fleet.Objects, c *collection) { o.Hosts = items[fettlev1alpha1.Host](c) }, topicNodes, false},
-	{&fettlev1alpha1.HostWorkList{}, func(o *fleet.Objects, c *collection) { o.HostWorks = items[fettlev1alpha1.HostWork](c) }, topicRollouts, false},
-	{&corev1.NodeList{}, func(o *fleet.Objects, c *collection) { o.Nodes = items[corev1.Node](c) }, topicNodes, false},
-	{&fettlev1alpha1.FleetPolicyList{}, func(o *fleet.Objects, c *collection) {
-		if policies := items[fettlev1alpha1.FleetPolicy](c); len(policies) > 0 { // the CRD allows only one
-			o.Policy = &policies[0]
-		}
-	}, topicPolicy, false},
-	{&readinessv1alpha1.NodeReadinessRuleList{}, func(o *fleet.Objects, c *collection) { o.Rules = items[readinessv1alpha1.NodeReadinessRule](c) }, topicRules, true},
-	{&nodewrightv1alpha1.NodeWrightList{}, func(o *fleet.Objects, c *collection) { o.NodeWrights = items[nodewrightv1alpha1.NodeWright](c) }, topicRollouts, true},
-	{&fettlev1alpha1.OperationList{}, func(o *fleet.Objects, c *collection) { o.Operations = items[fettlev1alpha1.Operation](c) }, topicOperations, false},
-	{&fettlev1alpha1.MaintenanceList{}, func(o *fleet.Objects, c *collection) { o.Maintenances = items[fettlev1alpha1.Maintenance](c) }, topicRepairs, false},
-	{&fettlev1alpha1.RepairPolicyList{}, func(o *fleet.Objects, c *collection) { o.RepairPolicies = items[fettlev1alpha1.RepairPolicy](c) }, topicRepairs, false},
-	{&fettlev1alpha1.SilenceList{}, func(o *fleet.Objects, c *collection) { o.Silences = items[fettlev1alpha1.Silence](c) }, topicSilences, false},
-}
-
-// fill copies the collections of the kinds, without the topics that the user may not read. It fails if the copy is not current, or if
-// neither nodes nor repairs are left to show.
-func fill(o *fleet.Objects, collections []*collection) (omitted omissions, failure error) {
-	denied := map[topic]error{}
-	for i, k := range kinds {
-		switch err := collections[i].err(); {
-		case apierrors.IsForbidden(err):
-			if denied[k.topic] == nil {
-				denied[k.topic] = err
-				omitted = append(omitted, k.topic)
-			}
-		case failure == nil && (!k.optional || !isMissingKind(err)):
-			failure = err
-		}
-	}
-	for i, k := range kinds {
-		if denied[k.topic] == nil {
-			k.fill(o, collections[i])
-		}
-	}
-	if omitted.has(topicRollouts) {
-		o.NodeWrights = nodeWrightsOn(o.Nodes)
-	}
-	o.NodesUnread = omitted.has(topicNodes)
-	o.RepairsUnread = denied[topicRepairs]
-	if o.NodesUnread && o.RepairsUnread != nil {
-		return omitted, denied[topicNodes]
-	}
-	return omitted, failure
-}
-
-func isMissingKind(err error) bool { return meta.IsNoMatchError(err) || apierrors.IsNotFound(err) }
 
 // cluster reads the API server.
 type cluster struct {
@@ -95,56 +31,71 @@ type cluster struct {
 
 // watchFleet publishes snapshots until ctx is done. It returns when the first is complete, or with the error that prevents it.
 func (c *cluster) watchFleet(ctx context.Context) (*feed[*snapshot], error) {
-	changes := newSignal()
-	collections := make([]*collection, len(kinds))
-	for i, k := range kinds {
-		collections[i] = watchCollection(ctx, c.api, k.list, changes.raise)
-	}
-	for _, collection := range collections {
-		collection.await(ctx)
-	}
-	if err := ctx.Err(); err != nil {
+	none := make([]bool, len(kinds))
+	r, err := c.newReplica(ctx, none)
+	if err != nil {
 		return nil, err
 	}
-	if _, err := fill(&fleet.Objects{}, collections); err != nil {
+	first, err := r.snapshot(none)
+	if err != nil {
+		r.stop()
 		return nil, err
 	}
-
-	polled := &feed[fleet.Objects]{}
-	poll := func() { polled.publish(c.loadUnwatched(ctx, collections)) }
-	poll()
-	go func() {
-		for sleep(ctx, pollInterval) {
-			poll()
-			changes.raise()
-		}
-	}()
-	return publishChanges(ctx, changes, func() *snapshot {
-		o, _ := polled.latest()
-		o.Now = time.Now()
-		stale := ""
-		omitted, err := fill(&o, collections)
-		if err != nil {
-			stale = c.explain(ctx, err)
-		}
-		return newSnapshot(&o, c.hints, stale, omitted...)
-	}), nil
+	snapshots := &feed[*snapshot]{}
+	snapshots.publish(first)
+	go c.keepCurrent(ctx, r, snapshots)
+	return snapshots, nil
 }
 
-// loadUnwatched reads the optional objects. The collections supply the HostWorks, which show the drains.
-func (c *cluster) loadUnwatched(ctx context.Context, collections []*collection) fleet.Objects {
-	ctx, cancel := context.WithTimeout(ctx, pollInterval)
+// keepCurrent publishes the snapshots of a replica, and of those that replace it. In between, the last one is marked as out of date.
+func (c *cluster) keepCurrent(ctx context.Context, r *replica, snapshots *feed[*snapshot]) {
+	last, _ := snapshots.latest()
+	var refused time.Time
+	required := func() []bool {
+		if !refused.IsZero() && time.Since(refused) > refusalTime {
+			return make([]bool, len(kinds))
+		}
+		return last.readable
+	}
+	for ctx.Err() == nil {
+		var next *snapshot
+		var err error
+		if r == nil {
+			r, err = c.newReplica(ctx, required())
+		}
+		if err == nil {
+			next, err = r.snapshot(required())
+		}
+		if err == nil {
+			last, refused = next, time.Time{}
+			snapshots.publish(next)
+			r.changes.await(ctx)
+			continue
+		}
+		if r != nil {
+			r.stop()
+			r = nil
+		}
+		cause := "the API server refuses requests that it allowed before, as it does while it starts"
+		switch {
+		case !isRefusal(err):
+			refused = time.Time{}
+			cause = c.explainBriefly(ctx, err)
+		case refused.IsZero():
+			refused = time.Now()
+		case time.Since(refused) > refusalTime:
+			cause = c.explainBriefly(ctx, err)
+		}
+		snapshots.publish(last.outOfDate(cause))
+		sleep(ctx, retryInterval)
+	}
+}
+
+// explainBriefly does not wait for an API server that has stopped answering.
+func (c *cluster) explainBriefly(ctx context.Context, err error) string {
+	ctx, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
-	o, err := c.loader.Load(ctx, fleet.Components)
-	if err != nil {
-		return fleet.Objects{Unread: []error{err}}
-	}
-	withWork := *o
-	if _, err := fill(&withWork, collections); err == nil {
-		c.loader.LoadDrains(ctx, &withWork, "")
-		o.DrainPods, o.Budgets = withWork.DrainPods, withWork.Budgets
-	}
-	return *o
+	return c.explain(ctx, err)
 }
 
 // nodeObjects are the objects that are read only for a node that the page shows.
@@ -175,8 +126,8 @@ func (c *cluster) watchNode(ctx context.Context, snapshots *feed[*snapshot], nam
 	return publishChanges(ctx, changes, func() nodeObjects {
 		n := nodeObjects{events: items[corev1.Event](events), agentPods: items[corev1.Pod](pods)}
 		n.nodePods, _ = nodePods.latest()
-		if err := events.err(); err != nil {
-			n.eventsError = c.explain(ctx, err)
+		if err := events.err(); err != nil && !errors.Is(err, errUnread) {
+			n.eventsError = c.explainBriefly(ctx, err)
 		}
 		return n
 	})
@@ -194,17 +145,23 @@ func (s signal) raise() {
 	}
 }
 
+// await waits for minInterval, and then for a change. It reports whether ctx is still open.
+func (s signal) await(ctx context.Context) bool {
+	sleep(ctx, minInterval)
+	select {
+	case <-s:
+	case <-ctx.Done():
+	}
+	return ctx.Err() == nil
+}
+
 // publishChanges publishes the result of build now, and after each change until ctx is done.
 func publishChanges[T any](ctx context.Context, changes signal, build func() T) *feed[T] {
 	values := &feed[T]{}
 	values.publish(build())
 	go func() {
-		for sleep(ctx, minInterval) {
-			select {
-			case <-changes:
-				values.publish(build())
-			case <-ctx.Done():
-			}
+		for changes.await(ctx) {
+			values.publish(build())
 		}
 	}()
 	return values

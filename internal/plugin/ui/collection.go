@@ -3,8 +3,9 @@ package ui
 import (
 	"cmp"
 	"context"
+	"errors"
 	"slices"
-	"sync"
+	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -14,42 +15,71 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 )
 
-// collection is a copy of the objects of one kind. It lists them once, and then follows a watch. Unlike an informer, it
-// reports whether the copy is current.
+const (
+	// retryInterval is the time until a failed read is repeated, and refusalInterval the time until a refused one is.
+	retryInterval   = time.Second
+	refusalInterval = 10 * time.Second
+)
+
+var (
+	errUnread     = errors.New("the first list has not arrived")
+	errWatchEnded = errors.New("the API server has ended a watch, and the command reads the cluster again")
+)
+
+// collection is a copy of the objects of one kind. It lists them, and then follows a watch. Unlike an informer, it reports whether the
+// copy is current, and resumes no watch after a failure: the API server accepts a watch from an old version, and only then rejects it.
 type collection struct {
 	cache.Store
 	api     client.WithWatch
 	list    client.ObjectList
 	options []client.ListOption
 	changed func()
-
-	// settled is closed when the first watch has started, or a request has failed.
-	settled chan struct{}
-	settle  sync.Once
 	failure feed[error]
 }
 
 // watchCollection follows the objects of the list's kind until ctx is done. It calls changed after each change of the
 // objects or of err.
 func watchCollection(ctx context.Context, api client.WithWatch, list client.ObjectList, changed func(), options ...client.ListOption) *collection {
-	c := &collection{Store: cache.NewStore(cache.MetaNamespaceKeyFunc), api: api, list: list, options: options, changed: changed, settled: make(chan struct{})}
-	go cache.NewReflectorWithOptions(listThenWatch{&cache.ListWatch{
-		ListWithContextFunc: func(ctx context.Context, raw metav1.ListOptions) (runtime.Object, error) {
-			into, options := c.request(raw)
+	c := &collection{Store: cache.NewStore(cache.MetaNamespaceKeyFunc), api: api, list: list, options: options, changed: changed}
+	c.failure.publish(errUnread)
+	go func() {
+		for rest := time.Duration(0); sleep(ctx, rest); {
+			err := c.listAndWatch(ctx)
+			c.report(err)
+			rest = retryInterval
+			if isRefusal(err) {
+				rest = refusalInterval
+			}
+		}
+	}()
+	return c
+}
+
+// listAndWatch keeps the copy current, and returns why it no longer is.
+func (c *collection) listAndWatch(ctx context.Context) error {
+	ctx, fail := context.WithCancelCause(ctx)
+	defer fail(nil)
+	_ = cache.NewReflectorWithOptions(listThenWatch{&cache.ListWatch{ // fail has its errors
+		ListWithContextFunc: func(ctx context.Context, _ metav1.ListOptions) (runtime.Object, error) {
+			into, options := c.request(metav1.ListOptions{}) // with the reflector's options, a cache may answer with old objects
 			err := c.api.List(ctx, into, options...)
 			if err != nil {
-				c.report(err)
+				fail(err)
 			}
 			return into, err
 		},
 		WatchFuncWithContext: func(ctx context.Context, raw metav1.ListOptions) (watch.Interface, error) {
 			kind, options := c.request(raw)
 			w, err := c.api.Watch(ctx, kind, options...)
-			c.report(err)
-			return w, err
+			if err != nil {
+				fail(err)
+				return nil, err
+			}
+			c.report(nil)
+			return w, nil
 		},
-	}}, nil, c, cache.ReflectorOptions{}).RunWithContext(ctx)
-	return c
+	}}, nil, c, cache.ReflectorOptions{}).ListAndWatchWithContext(ctx)
+	return cmp.Or(context.Cause(ctx), errWatchEnded)
 }
 
 // listThenWatch turns off streaming lists, so that the store is complete when a watch starts, and so that a server without
@@ -65,7 +95,6 @@ func (c *collection) request(raw metav1.ListOptions) (client.ObjectList, []clien
 
 func (c *collection) report(err error) {
 	c.failure.publish(err)
-	c.settle.Do(func() { close(c.settled) })
 	c.changed()
 }
 
@@ -73,14 +102,6 @@ func (c *collection) report(err error) {
 func (c *collection) err() error {
 	err, _ := c.failure.latest()
 	return err
-}
-
-// await waits until the collection has its objects or an error, or until ctx is done.
-func (c *collection) await(ctx context.Context) {
-	select {
-	case <-c.settled:
-	case <-ctx.Done():
-	}
 }
 
 // Add is called by the reflector, as are Update, Delete and Replace.

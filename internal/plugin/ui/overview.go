@@ -3,6 +3,7 @@ package ui
 import (
 	"slices"
 	"sync"
+	"time"
 
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/plugin/fleet"
@@ -25,6 +26,10 @@ type snapshot struct {
 	nodes    func() []fleet.Node
 	overview func() overview
 	tickets  func() ticketList
+	// expires is when the snapshot may no longer pass for current. It is zero for one that is marked as out of date.
+	expires time.Time
+	// readable is true for each of the kinds that could be read.
+	readable []bool
 }
 
 // newSnapshot returns a snapshot of the objects. stale is why they are out of date, if they are.
@@ -33,6 +38,13 @@ func newSnapshot(o *fleet.Objects, hints fleet.Hints, stale string, omitted ...t
 	s.tickets = sync.OnceValue(s.listTickets)
 	s.overview = sync.OnceValue(func() overview { return s.summarize(stale) })
 	return s
+}
+
+// outOfDate returns the snapshot as it was, except that it calls no node safe to switch off.
+func (s *snapshot) outOfDate(cause string) *snapshot {
+	o := *s.objects
+	o.DoubtSafety("the page is out of date")
+	return newSnapshot(&o, s.hints, cause, s.omitted...)
 }
 
 func (s *snapshot) summarize(stale string) overview {

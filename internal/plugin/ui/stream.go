@@ -2,6 +2,7 @@ package ui
 
 import (
 	"cmp"
+	"context"
 	"encoding/json"
 	"io"
 	"net/http"
@@ -12,8 +13,8 @@ import (
 	"github.com/fettle-dev/fettle/internal/decide/capacity"
 )
 
-// keepAlive is the longest silence on a stream. assets/stream.js reconnects after three times as long.
-const keepAlive = 10 * time.Second
+// keepAlive is the longest silence on a stream. assets/stream.js shows the page as out of date after three times as long.
+const keepAlive = 3 * time.Second
 
 // update is one message of the fleet stream. It has only what has changed since the last one.
 type update struct {
@@ -24,12 +25,28 @@ type update struct {
 	Removed  []string  `json:"removed,omitempty"`
 }
 
+// current returns the latest snapshot, and a channel that is closed when there is a newer one. Any line on a stream makes the page live,
+// so after a suspension of this process, it waits for the snapshot that is marked as out of date.
+func (s *server) current(ctx context.Context) (*snapshot, <-chan struct{}) {
+	for {
+		latest, replaced := s.snapshots.latest()
+		if latest.expires.IsZero() || time.Now().Before(latest.expires) {
+			return latest, replaced
+		}
+		select {
+		case <-replaced:
+		case <-ctx.Done():
+			return latest, replaced
+		}
+	}
+}
+
 func (s *server) streamFleet(w http.ResponseWriter, r *http.Request) {
 	query := r.URL.Query()
 	var sentOverview *overview
 	var sentCells map[string]cell
 	for {
-		current, replaced := s.snapshots.latest()
+		current, replaced := s.current(r.Context())
 		view := current.overview()
 		view.Cluster, view.Group = s.cluster, cmp.Or(s.groupBy, view.Group)
 		if query.Has("group") {
@@ -59,7 +76,7 @@ func (s *server) streamNode(w http.ResponseWriter, r *http.Request) {
 	objects := s.watchNode(r.Context(), name)
 	var sent *details
 	for {
-		current, replaced := s.snapshots.latest()
+		current, replaced := s.current(r.Context())
 		own, ownReplaced := objects.latest()
 		var message any
 		if d := current.details(name, own); !reflect.DeepEqual(sent, &d) {
@@ -96,7 +113,7 @@ const restFactor = 5
 func (s *server) streamView(w http.ResponseWriter, r *http.Request, viewOf func(*snapshot) any) {
 	var sent any
 	for {
-		current, replaced := s.snapshots.latest()
+		current, replaced := s.current(r.Context())
 		started := time.Now()
 		var message any
 		if !current.omitted.has(topicRepairs) {

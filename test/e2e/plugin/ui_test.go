@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"net/url"
 	"os"
@@ -55,11 +56,19 @@ subjects: [{apiGroup: rbac.authorization.k8s.io, kind: User, name: %[1]s}]`, use
 // startUI runs the command until the test ends, and returns its link. The command must then exit cleanly on Ctrl-C.
 func startUI(t *testing.T, kubeconfig string, args ...string) *url.URL {
 	t.Helper()
+	link, _ := startUIProcess(t, kubeconfig, args...)
+	return link
+}
+
+func startUIProcess(t *testing.T, kubeconfig string, args ...string) (*url.URL, *os.Process) {
+	t.Helper()
 	cmd := command(t, kubeconfig, append([]string{"ui", "-o", "json"}, args...)...)
 	var stderr bytes.Buffer
 	cmd.Stderr = &stderr
 	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL} // it would outlive a test that is killed
-	cmd.Cancel = func() error { return cmd.Process.Signal(os.Interrupt) }
+	cmd.Cancel = func() error {
+		return errors.Join(cmd.Process.Signal(syscall.SIGCONT), cmd.Process.Signal(os.Interrupt))
+	}
 	stdout, err := cmd.StdoutPipe()
 	if err != nil {
 		t.Fatal(err)
@@ -80,7 +89,7 @@ func startUI(t *testing.T, kubeconfig string, args ...string) *url.URL {
 	if err != nil || link.Hostname() != "127.0.0.1" || len(link.Fragment) < len("token=")+26 {
 		t.Fatalf("the link is %q: %v", printed.URL, err)
 	}
-	return link
+	return link, cmd.Process
 }
 
 func TestUIFollowsTheCluster(t *testing.T) {
@@ -150,7 +159,7 @@ spec:
 		t.Fatal(err)
 	}
 	if again := requests.By("web-viewer").Where(func(r controlplane.Request) bool {
-		return r.Verb != "watch" && slices.Contains([]string{"nodes", "hosts", "hostworks", "nodewrights"}, r.Resource)
+		return r.Verb != "watch" && r.Name == "" && slices.Contains([]string{"nodes", "hosts", "hostworks", "nodewrights"}, r.Resource)
 	}); len(again) > 0 {
 		t.Errorf("the page's updates did not come from watches:\n%s", again)
 	}

@@ -1,19 +1,19 @@
 // Connects the streams, the address bar and the controls to the parts of the page.
 
-import { byID, h, render, visible } from './dom.js';
+import { drawConnection } from './connection.js';
+import { byID, h, render } from './dom.js';
 import { applyCells, onlyShown, setFilter, setOpened, startMap } from './map.js';
 import { drawNode } from './node.js';
 import { drawPage, followPage, isPage } from './pages.js';
 import { drawOverview } from './panels.js';
-import { address, count, words } from './parts.js';
-import { follow } from './stream.js';
+import { address, count } from './parts.js';
+import { failure, follow, health } from './stream.js';
 
 // The fragment of the address has the view, so a reload keeps it.
 const view = { view: '', group: null, node: '', text: '', state: '', days: '', table: '', rows: '' };
 
 let overview = null;
 let details = null;
-let failure = '';
 let stopFleet = () => {};
 let stopNode = () => {};
 let opener = null;
@@ -39,7 +39,7 @@ function readAddress() {
   view.group = given.get('group') ?? before.group;
   if (!isPage(view.view)) view.view = '';
   applyFilter({});
-  if (!overview || failure || given.has('token') || view.group !== before.group) followFleet();
+  if (!overview || failure() || given.has('token') || view.group !== before.group) followFleet();
   followView();
   if (!overview || (view.view === before.view && view.node === before.node)) return;
   scrollTo(0, 0);
@@ -49,12 +49,6 @@ function readAddress() {
 function writeAddress() {
   const fragment = new URLSearchParams(Object.entries(view).filter(([key, value]) => value || (key === 'group' && value === '')));
   history.replaceState(null, '', fragment.size ? `#${fragment}` : location.pathname);
-}
-
-// connect opens the streams. A hidden tab has none, because a browser allows only six connections to one server.
-function connect() {
-  followFleet();
-  followView();
 }
 
 function followView() {
@@ -86,21 +80,16 @@ function changePage(change) {
 
 function followFleet() {
   stopFleet();
-  if (document.hidden) return;
   const query = view.group === null ? '' : `?${new URLSearchParams({ group: view.group })}`;
   stopFleet = follow(`api/fleet${query}`, stored('token'), (update) => {
-    failure = '';
     if (update.overview) {
       overview = update.overview;
+      drawConnection(overview);
       drawView();
       drawOverview(overview);
       drawGroups();
     }
     applyCells(update);
-    drawStatus();
-  }, (cause) => {
-    failure = cause;
-    drawStatus();
   });
 }
 
@@ -114,26 +103,10 @@ function followNode() {
   setOpened(name);
   if (!name) return;
   drawNode(name, details);
-  if (document.hidden) return;
   stopNode = follow(`api/node?${new URLSearchParams({ name: view.node })}`, stored('token'), (update) => {
     details = update;
     drawNode(view.node, details);
-  }, () => {}); // the fleet stream reports the same failure
-}
-
-function drawStatus() {
-  let [state, notice] = ['Live', ''];
-  if (failure === 'unauthorized') [state, notice] = ['Locked', 'To see the cluster, open the whole link that the command printed. Each run has a new one.'];
-  else if (failure) [state, notice] = ['Disconnected', 'The command that serves this page does not respond. What you see is out of date.'];
-  else if (overview.stale) [state, notice] = ['Out of date', `What you see is out of date: ${overview.stale}`];
-  render(byID('connection'), state);
-  const paused = overview?.pause && `All work is paused: ${overview.pause.message}`;
-  render(byID('notices'), [notice, paused].map((text) => text && h('p', { class: 'notice' }, words(text))));
-  document.body.classList.toggle('live', !notice);
-  if (!overview) return;
-  render(byID('cluster'), overview.cluster);
-  const problems = (overview.problems?.length ?? 0) + (overview.moreProblems ?? 0);
-  document.title = visible(`${problems ? `(${problems}) ` : ''}Fettle: ${overview.cluster}`);
+  });
 }
 
 function drawGroups() {
@@ -253,7 +226,10 @@ byID('group').addEventListener('change', ({ target }) => {
   writeAddress();
   followFleet();
 });
-document.addEventListener('visibilitychange', connect);
+health.addEventListener('change', () => {
+  drawConnection(overview);
+  drawView();
+});
 addEventListener('hashchange', readAddress);
 
 // Ages change without an update.

@@ -72,7 +72,7 @@ function conditions({ conditions: list = [], failingConditions = [] }) {
 function why({ explanation: { summary, chain }, limited }) {
   return section('Why',
     h('p', { class: 'summary' }, words(summary)),
-    chain?.length > 0 && h('ol', { class: 'chain' }, chain.map((step) => h('li', {},
+    chain?.length > 0 && h('ol', { class: 'chain' }, chain.map((step) => h('li', { class: step.kind === 'switch off' && 'while-live' },
       h('span', { class: 'muted' }, step.kind),
       h('div', {}, step.name && h('b', {}, words(step.name)), message(step.text))))),
     message(limited && 'Taints, cordons and advice are left out, because you may not read all that can close a node.'));

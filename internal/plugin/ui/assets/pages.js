@@ -28,11 +28,10 @@ export function followPage(view, token, onMessage) {
   }
   const next = choose(view);
   if (next.path !== current?.path) current = next;
-  if (document.hidden) return;
   stop = follow(current.path, token, (message) => {
     current.message = message;
     onMessage();
-  }, () => {}); // the fleet stream reports the same failure
+  });
 }
 
 // drawPage draws the last message. Until the first arrives, it leaves another period of the same view in place, with its focus.

@@ -1,7 +1,7 @@
 // The figures above the map and the panels beside it.
 
 import { byID, h, render } from './dom.js';
-import { actions, age, command, count, excerpt, link, mark, message, nodeLink, state, words } from './parts.js';
+import { actions, age, command, count, excerpt, link, liveMessage, mark, message, nodeLink, state, words } from './parts.js';
 import { ticketLink } from './tickets.js';
 
 // Each panel is a function of the overview. It returns nothing if it has nothing to show.
@@ -43,7 +43,7 @@ function attention({ problems = [], moreProblems = 0, limited }) {
     problems.map((problem) => h('article', { 'data-key': `${problem.reason} ${problem.verdict ?? problem.subject} ${problem.switchOff || !problem.verdict ? problem.nodes?.[0] : ''}` },
       heading(state(problem.verdict ?? 'Failed', problem.reason), subject(problem)),
       message(problem.message),
-      message(problem.switchOff),
+      liveMessage(problem.switchOff),
       command(problem.command),
       problem.fix && actions([problem.fix]),
       problem.silenceCommand && message('If it is a false alarm:'),
@@ -112,7 +112,7 @@ function repairs({ repairs: view }) {
       p.wouldRepairNodes && h('p', { class: 'message' }, 'Would repair:', p.wouldRepairNodes.map((name) => [' ', nodeLink(name)])),
       actions(p.actions))),
     open.length > 0 && h('article', { 'data-key': 'open' }, h('ul', { class: 'rows' },
-      open.map((m) => h('li', { 'data-key': m.name }, mark(m.mark), nodeLink(m.node), h('span', { class: 'muted' }, m.state), message(m.reason), message(m.detail))),
+      open.map((m) => h('li', { 'data-key': m.name }, mark(m.mark), nodeLink(m.node), h('span', { class: 'muted' }, m.state), message(m.reason), liveMessage(m.detail))),
       moreOpen > 0 && h('li', { class: 'muted' }, `and ${count(moreOpen)} more`)), actions(view.actions)),
     windows.length > 0 && h('article', { 'data-key': 'windows' }, h('h3', {}, 'Windows'), windows.map((text) => message(text))));
 }

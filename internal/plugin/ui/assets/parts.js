@@ -77,6 +77,9 @@ export const nodeLink = (name) => h('button', { type: 'button', class: 'link', '
 
 export const message = (text) => text && h('p', { class: 'message' }, words(text));
 
+// liveMessage is for text that can call a node safe to switch off. It is hidden while the page is out of date.
+export const liveMessage = (text) => text && h('p', { class: 'message while-live' }, words(text));
+
 // address returns the fragment for a view. main.js has its keys.
 export const address = (view) => `#${new URLSearchParams(Object.entries(view).filter(([, value]) => value))}`;
 
@@ -84,7 +87,8 @@ export const link = (view, ...content) => h('a', { class: 'link', href: address(
 
 // facts returns labelled texts, each cut to about a length.
 export const facts = (list, length) => list.length > 0
-  && h('dl', { class: 'facts' }, list.map(({ label, text }) => [h('dt', {}, label), h('dd', {}, words(excerpt(text, length)))]));
+  && h('dl', { class: 'facts' }, list.map(({ label, text }) => [
+    h('dt', { class: ['Power', 'Safe to switch off'].includes(label) && 'while-live' }, label), h('dd', {}, words(excerpt(text, length)))]));
 
 // table returns rows below their headings. A heading can be a pair with a class.
 export function table(id, headings, rows) {

@@ -2,7 +2,7 @@
 
 import { byID, h } from './dom.js';
 import { command, count, excerpt, facts, link, mark, state, table, utc, verdicts, words } from './parts.js';
-import { safety, ticketLink } from './tickets.js';
+import { safeNow, safety, ticketLink } from './tickets.js';
 
 export function drawSheet(t, view, overview) {
   const hasNodes = !overview.omitted?.includes('nodes');
@@ -22,14 +22,15 @@ const section = (title, ...content) => h('section', { 'data-key': title }, h('h3
 const safetyTitles = { yes: 'Safe to switch off', no: 'Not safe to switch off' };
 
 function heading(t, overview) {
+  const safe = safeNow(t.safe);
   return h('section', { class: 'top', 'data-key': 'top' },
     h('div', {},
       h('h2', {}, words(t.node)),
       h('p', { class: 'line' }, state(verdicts[t.state] ? t.state : 'Unknown', verdicts[t.state]?.label ?? t.state),
         t.waitsFor && h('span', { class: 'muted' }, `Waits for ${t.waitsFor} since ${utc(t.since)}`)),
       h('p', { class: 'muted printed' }, 'Printed ', h('span', { id: 'printed' }, utc(Date.now())), ' from ', words(overview.cluster), '. Check again just before you switch off.')),
-    h('div', { class: `power ${t.safe}` }, safety(t.safe, safetyTitles[t.safe] ?? 'Not known to be safe to switch off'),
-      h('p', {}, words(excerpt(t.safeDetail, 300))), t.open && h('p', {}, h('b', {}, t.serving ? 'Jobs keep running, and the node takes new ones.' : 'The node still takes new jobs.'))),
+    h('div', { class: `power ${safe}` }, safety(safe, safetyTitles[safe] ?? 'Not known to be safe to switch off'),
+      h('p', {}, words(safe === t.safe ? excerpt(t.safeDetail, 300) : 'the page is out of date')), t.open && h('p', {}, h('b', {}, t.serving ? 'Jobs keep running, and the node takes new ones.' : 'The node still takes new jobs.'))),
     h('p', { class: 'warning stale' }, state('Degraded', 'This ticket is out of date: the page was not connected to the cluster.')),
     (t.warnings ?? []).map((text) => h('p', { class: 'warning' }, state('Degraded', text))));
 }
@@ -39,7 +40,7 @@ const steps = (list = []) => list.map((step) => h('div', { class: 'action', 'dat
 function rack({ rack: r }) {
   return r && section(`Rack ${r.name}`, facts(r.facts, 600),
     h('ul', { class: 'members' }, r.nodes.map((n) => h('li', { 'data-key': n.node }, ticketLink(n.node),
-      h('span', { class: 'muted' }, words([n.place, ...n.faults].filter(Boolean).join(', '))), safety(n.safe, `safe to switch off: ${n.safe}`)))),
+      h('span', { class: 'muted' }, words([n.place, ...n.faults].filter(Boolean).join(', '))), safety(safeNow(n.safe), `safe to switch off: ${safeNow(n.safe)}`)))),
     steps(r.steps));
 }
 

@@ -1,47 +1,89 @@
-// Reads the plugin's streams, which have one JSON value per line.
+// Reads the plugin's streams, which have one JSON value per line, and knows whether all of them are current.
 
-const retryAfter = 2000;
+const retryAfter = 1000;
 
-// The plugin writes an empty line every ten seconds, so a longer silence means that the connection is lost.
-const maxSilence = 30000;
+// The plugin writes a line every three seconds while it runs; see stream.go.
+const maxSilence = 10000;
 
-// follow calls onMessage for each value, and onFailure with 'unauthorized' or 'disconnected'. It reconnects until the
-// returned function is called.
-export function follow(path, token, onMessage, onFailure) {
-  const stopped = new AbortController();
-  (async () => {
-    while (!stopped.signal.aborted) {
-      const failure = await read(path, token, stopped.signal, onMessage);
-      if (stopped.signal.aborted) return;
-      onFailure(failure);
-      if (failure === 'unauthorized') return;
-      await new Promise((resolve) => { setTimeout(resolve, retryAfter); });
-    }
-  })();
-  return () => stopped.abort();
+const streams = new Set();
+
+// lastFailure passes to a new stream, which is no more current than the one that it replaces.
+let lastFailure = 'connecting';
+
+// health emits 'change' when the result of failure has changed.
+export const health = new EventTarget();
+
+// failure returns why a stream is not current: 'connecting', 'unauthorized', 'disconnected' or 'hidden'. It returns '' if all are.
+export const failure = () => lastFailure;
+
+function setFailure(stream, cause) {
+  stream.failure = cause;
+  const first = streams.values().find((one) => one.failure)?.failure ?? '';
+  if (first === lastFailure) return;
+  lastFailure = first;
+  health.dispatchEvent(new Event('change'));
 }
 
-async function read(path, token, stopped, onMessage) {
-  const lost = new AbortController();
-  let timer = setTimeout(() => lost.abort(), maxSilence);
-  try {
-    const response = await fetch(path, { headers: { Authorization: `Bearer ${token}` }, signal: AbortSignal.any([stopped, lost.signal]) });
-    if (response.status === 401) return 'unauthorized';
-    if (!response.ok) return 'disconnected';
-    const reader = response.body.pipeThrough(new TextDecoderStream()).getReader();
-    for (let rest = ''; ;) {
-      const { value, done } = await reader.read();
-      if (done || stopped.aborted) return 'disconnected';
-      clearTimeout(timer);
-      timer = setTimeout(() => lost.abort(), maxSilence);
-      const lines = (rest + value).split('\n');
-      rest = lines.pop();
-      for (const line of lines.filter(Boolean)) deliver(onMessage, line);
+function interrupt(stream, cause) {
+  if (stream.failure !== 'unauthorized') setFailure(stream, cause);
+  stream.request?.abort();
+}
+
+// This compares dates, because timers stand still while the computer sleeps.
+function interruptSilent() {
+  for (const stream of streams) {
+    if (stream.request && Date.now() - stream.heard > maxSilence) interrupt(stream, 'disconnected');
+  }
+}
+setInterval(interruptSilent, 500);
+addEventListener('beforeprint', interruptSilent);
+
+// A hidden tab has no connections, because a browser allows only six to one server.
+document.addEventListener('visibilitychange', () => {
+  if (document.hidden) streams.forEach((stream) => interrupt(stream, 'hidden'));
+});
+
+const nextAttempt = () => new Promise((resolve) => {
+  if (document.hidden) document.addEventListener('visibilitychange', resolve, { once: true });
+  else setTimeout(resolve, retryAfter);
+});
+
+// follow calls onMessage for each value. It reconnects until the returned function is called.
+export function follow(path, token, onMessage) {
+  const stream = { failure: lastFailure, request: null, heard: 0 };
+  streams.add(stream);
+  (async () => {
+    while (streams.has(stream)) {
+      if (!document.hidden) {
+        const { signal } = stream.request = new AbortController();
+        const cause = await read(stream, path, token, onMessage).catch(() => 'disconnected');
+        stream.request = null;
+        if (!signal.aborted) setFailure(stream, cause);
+        if (cause === 'unauthorized') return;
+      }
+      await nextAttempt();
     }
-  } catch {
-    return 'disconnected';
-  } finally {
-    clearTimeout(timer);
+  })();
+  return () => {
+    streams.delete(stream);
+    stream.request?.abort();
+  };
+}
+
+async function read(stream, path, token, onMessage) {
+  const { signal } = stream.request;
+  stream.heard = Date.now();
+  const response = await fetch(path, { headers: { Authorization: `Bearer ${token}` }, signal });
+  if (!response.ok) return response.status === 401 ? 'unauthorized' : 'disconnected';
+  const reader = response.body.pipeThrough(new TextDecoderStream()).getReader();
+  for (let rest = ''; ;) {
+    const { value, done } = await reader.read();
+    if (done || signal.aborted) return 'disconnected';
+    stream.heard = Date.now();
+    const lines = (rest + value).split('\n');
+    rest = lines.pop();
+    for (const line of lines.filter(Boolean)) deliver(onMessage, line);
+    if (lines.length > 0) setFailure(stream, '');
   }
 }
 

@@ -1,5 +1,6 @@
 // The list of tickets.
 
+import { isLive } from './connection.js';
 import { h } from './dom.js';
 import { count, duration, excerpt, link, state, table, words } from './parts.js';
 
@@ -7,6 +8,9 @@ import { count, duration, excerpt, link, state, table, words } from './parts.js'
 const pageSize = 100;
 
 const safetyMarks = { yes: 'Safe', no: 'Unhealthy' };
+
+// safeNow returns the answer, or the count of a rack's nodes, as far as it is still known. Only a no outlasts the connection.
+export const safeNow = (word) => (word === 'no' || isLive() ? word : 'unknown');
 
 // safety returns whether a node is safe to switch off, with its symbol.
 export const safety = (word, text = word) => state(safetyMarks[word] ?? 'Unknown', text);
@@ -19,7 +23,7 @@ export function drawTickets({ tickets }, view) {
   const wanted = view.text.toLowerCase().split(/\s+/).filter(Boolean);
   const found = tickets.filter((t) => wanted.every((word) => searchText(t).includes(word)));
   const limit = Math.max(Number(view.rows) || 0, pageSize);
-  const ready = tickets.filter((t) => t.safe === 'yes' && t.waitsFor === 'technician').length;
+  const ready = tickets.filter((t) => safeNow(t.safe) === 'yes' && t.waitsFor === 'technician').length;
   return h('section', { class: 'card' },
     h('div', { class: 'toolbar' },
       h('h2', {}, 'Tickets'),
@@ -41,5 +45,5 @@ function row(t) {
     h('td', {}, h('b', {}, words(t.faults.join(', '))), below(t.parts)),
     h('td', {}, words(excerpt(t.action, 110))),
     h('td', { class: 'tight' }, t.waitsFor),
-    h('td', { class: 'tight' }, safety(t.safe), t.open && below('still takes new jobs')));
+    h('td', { class: 'tight' }, safety(safeNow(t.safe)), t.open && below('still takes new jobs')));
 }
