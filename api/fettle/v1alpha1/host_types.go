@@ -35,6 +35,10 @@ type HostSpec struct {
 	// +listType=atomic
 	// +optional
 	Silences []SilencedFault `json:"silences,omitempty"`
+	// labelsVersion is the resourceVersion of the Node at which its labels last differed from status.overlayLabels. When it changes,
+	// the agent reads the Node again.
+	// +optional
+	LabelsVersion string `json:"labelsVersion,omitempty"`
 }
 
 // HostStatus is written by the node's agent. While the agent is silent, the controller sets Ready and health.status to Unknown.
@@ -66,6 +70,14 @@ type HostStatus struct {
 	// +kubebuilder:validation:items:Pattern=`^[^/]+/[^/]+$`
 	// +optional
 	ConditionTypes []string `json:"conditionTypes,omitempty"`
+
+	// overlayLabels has the first 64 labels that the overlays of the agent's configuration select by, as the agent last read them:
+	// KEY=VALUE, or !KEY if the Node lacks the label.
+	// +listType=atomic
+	// +kubebuilder:validation:MaxItems=64
+	// +kubebuilder:validation:items:MaxLength=381
+	// +optional
+	OverlayLabels []string `json:"overlayLabels,omitempty"`
 
 	// hardware identifies the system, its GPUs and its RDMA cards. As JSON, it takes at most 4 KiB, or 512 bytes for each GPU if
 	// that is more.

@@ -972,6 +972,11 @@ func (in *HostStatus) DeepCopyInto(out *HostStatus) {
 		*out = make([]string, len(*in))
 		copy(*out, *in)
 	}
+	if in.OverlayLabels != nil {
+		in, out := &in.OverlayLabels, &out.OverlayLabels
+		*out = make([]string, len(*in))
+		copy(*out, *in)
+	}
 	if in.Hardware != nil {
 		in, out := &in.Hardware, &out.Hardware
 		*out = new(HostHardware)

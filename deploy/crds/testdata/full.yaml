@@ -85,7 +85,9 @@ metadata: {name: full}
 spec:
   nodeUID: u
   silences: [{reason: R, part: p, check: c, expires: "2024-01-01T00:00:00Z"}]
+  labelsVersion: "1"
 status:
+  overlayLabels: [pool=training, "!spot"]
   conditions:
   - {type: Ready, status: "True", reason: R, message: m, observedGeneration: 1, lastTransitionTime: "2024-01-01T00:00:00Z"}
   agent: {version: v, id: i, mode: Service, bootID: b, startedAt: "2024-01-01T00:00:00Z", publicKey: "a:b=", planFormat: 2}

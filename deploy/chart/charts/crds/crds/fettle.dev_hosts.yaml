@@ -64,6 +64,11 @@ spec:
             description: HostSpec binds a Host to one Node object. Only the controller
               writes it.
             properties:
+              labelsVersion:
+                description: |-
+                  labelsVersion is the resourceVersion of the Node at which its labels last differed from status.overlayLabels. When it changes,
+                  the agent reads the Node again.
+                type: string
               nodeUID:
                 description: nodeUID is the UID of the Node. An agent whose Node has
                   another UID does not write to this Host.
@@ -888,6 +893,16 @@ spec:
                 - since
                 - status
                 type: object
+              overlayLabels:
+                description: |-
+                  overlayLabels has the first 64 labels that the overlays of the agent's configuration select by, as the agent last read them:
+                  KEY=VALUE, or !KEY if the Node lacks the label.
+                items:
+                  maxLength: 381
+                  type: string
+                maxItems: 64
+                type: array
+                x-kubernetes-list-type: atomic
               stoppedDRADriver:
                 description: |-
                   stoppedDRADriver is the driver that has offered the node's GPUs through dynamic resource allocation, and offers none now. It
