@@ -253,24 +253,25 @@ func testHostWorkSpec(t *testing.T, f *fixture) {
 	}
 }
 
-// testSilences checks that an agent cannot silence a fault of its own node.
+// testSilences checks that an agent cannot silence a fault of its own node, or write the rest of its Host's spec.
 func testSilences(t *testing.T, f *fixture) {
 	const api = "/apis/fettle.dev/v1alpha1/"
 	fault := object{"reason": "FanFailed", "expires": "2099-01-01T00:00:00Z"}
-	host := object{"spec": object{"silences": []any{fault}}}
+	host := object{"spec": object{"silences": []any{fault}, "labelsVersion": "4711"}}
+	signal := object{"spec": object{"labelsVersion": "4711"}}
 	silence := object{
 		"apiVersion": "fettle.dev/v1alpha1", "kind": "Silence", "metadata": object{"name": "fan"},
 		"spec": with(object{"nodeName": "a", "author": "ann", "comment": "the slot is empty"}, fault),
 	}
 	for _, user := range []string{boundToA, podOnA} {
-		for _, w := range []write{{"POST", api + "silences", "application/json", silence}, {"PATCH", api + "hosts/a", mergePatch, host}} {
+		for _, w := range []write{{"POST", api + "silences", "application/json", silence}, {"PATCH", api + "hosts/a", mergePatch, host}, {"PATCH", api + "hosts/a", mergePatch, signal}} {
 			assertAllowed(t, f.admin.CoreV1().RESTClient(), w)
 			if err := do(t.Context(), f.agents[user], w); !apierrors.IsForbidden(err) {
 				t.Errorf("%s %s by %s: got %v, want Forbidden", w.verb, w.path, user, err)
 			}
 		}
 		response, err := f.agents[user].Patch(mergePatch).RequestURI(api + "hosts/a/status").Body(encode(t, host)).Do(t.Context()).Raw()
-		if err != nil || strings.Contains(string(response), "FanFailed") {
+		if err != nil || strings.Contains(string(response), "FanFailed") || strings.Contains(string(response), "labelsVersion") {
 			t.Errorf("through the status by %s: %v: %s", user, err, response)
 		}
 	}

@@ -46,6 +46,8 @@ type clusterOptions struct {
 	// onLabels, if set, is called with the Node's labels after each read of the Node. In standalone mode it is called
 	// once with known set to false. It must not block.
 	onLabels func(labels map[string]string, known bool)
+	// overlayLabels, if set, returns the value of the Host's status.overlayLabels. It must not block.
+	overlayLabels func() []string
 	// onHost, if set, is called with each version of the node's Host. It must not block.
 	onHost func(*fettlev1alpha1.Host)
 	// awake reports whether the check scheduler is making progress.
@@ -124,6 +126,13 @@ func (s *session) heldNodeUID() types.UID {
 func (c *cluster) wakeSyncer() {
 	if s, _, _ := c.current(); s != nil {
 		s.syncer.Wake()
+	}
+}
+
+// wakeReporter triggers a write of the Host's status, if that has changed.
+func (c *cluster) wakeReporter() {
+	if s, _, _ := c.current(); s != nil {
+		s.reporter.Wake()
 	}
 }
 
@@ -240,6 +249,7 @@ func (c *cluster) runSession(ctx context.Context, candidate kubeclient.Candidate
 		Lease:               s.leaseState,
 		Awake:               c.o.awake,
 		OnNodeSuspect:       func() { s.heartbeat.InvalidateNode() },
+		OverlayLabels:       c.o.overlayLabels,
 		OnIdle:              c.events.Wake,
 		OnRejectionsChanged: func() { c.setRejections(s.reporter.RejectedConditions()) },
 		RejectionTimeout:    h.RejectionTimeout,

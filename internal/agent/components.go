@@ -80,13 +80,15 @@ func assemble(o Options, host *hostfs.Root, stateDir string, self fettlev1alpha1
 	awake := func() bool { return p.health.scheduler.Awake() }
 	onNodeUID := func(node types.UID) { p.health.scheduler.Reseed(string(node)) }
 	var onLabels func(map[string]string, bool)
+	var overlayLabels func() []string
 	if o.Configuration != nil {
 		onLabels = o.Configuration.SetLabels
+		overlayLabels = o.Configuration.OverlayLabels
 	}
 	p.cluster = newCluster(clusterOptions{
 		node: o.NodeName, self: self, source: kubeclient.NewSource(o.Config.Kubeconfig, o.Getenv, host.ReadFile), stateDir: stateDir, heartbeat: o.Config.Heartbeat,
 		tokens: p.tokens, progress: progress, onNodeUID: onNodeUID, onLabels: onLabels, awake: awake, worker: p.work, onRejections: p.configChanged.notify, log: o.Log,
-		onHost: p.obeyHost,
+		onHost: p.obeyHost, overlayLabels: overlayLabels,
 	})
 	p.notifier = newNotifier(progress, p.cluster.status)
 	p.watchdog = watchdog{progress: progress, onStall: func() { exitStalled(o.Log, os.Stderr, os.Exit) }}
@@ -190,6 +192,7 @@ func (p *components) run(ctx context.Context) (err error) {
 			p.notifier.reloaded()
 			p.statusStore.Changed()
 			p.configChanged.notify()
+			p.cluster.wakeReporter()
 		}
 		all.Go(func() { watcher.Run(ctx, p.o.Hangup, p.o.Log, p.apply) })
 	}

@@ -61,6 +61,26 @@ func TestConfigurationIsReloaded(t *testing.T) {
 		must.NoError(t, one.healthy(ctx))
 	})
 
+	t.Run("an overlay follows the labels of the Node", func(t *testing.T) {
+		t.Parallel()
+		const condition = "fettle.dev/LustreReady"
+		s, one := newEditedNode(t)
+		label := func(change string) {
+			_, err := s.ControlPlane.Kubectl(t.Context(), "label", "--overwrite", "node", one.Name, change)
+			must.NoError(t, err)
+		}
+		must.NoError(t, s.ApplyRules(t.Context(), []string{one.Name}, condition))
+		isOpen := await.All(s.Says(one.Name, condition, corev1.ConditionTrue, "OK"), s.Tainted(one.Name, stack.TaintOf(condition), false))
+		label("pool=training")
+		one.edit(one.good + "checks: [{name: lustre, kind: file, path: /etc/passwd, condition: " + condition + ", disabled: true}]\n" +
+			"overlays: [{name: training, nodeSelector: pool=training, checks: [{name: lustre, disabled: false}]}]\n")
+		await.For(t, "the overlay for a label from before the file", isOpen)
+		label("pool-")
+		await.For(t, "the overlay to end", lacksCondition(s, one.Name, condition), s.Tainted(one.Name, stack.TaintOf(condition), true))
+		label("pool=training")
+		await.For(t, "the overlay for a new label", isOpen)
+	})
+
 	t.Run("an invalid configuration is reported and not applied, even after a restart", func(t *testing.T) {
 		t.Parallel()
 		ctx := t.Context()

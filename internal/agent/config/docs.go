@@ -37,10 +37,9 @@ func Docs(w io.Writer, kinds []probes.Kind) error {
 const docsOverlayLabels = `
 A file can have at most 16 overlays and must be valid with each of them. ` + "`config print`" + ` shows which one is active.
 
-In a cluster, the labels come from the Node. The agent reads the Node when it starts, joins the cluster or rediscovers the API
-server, and when the Node may have been replaced or its conditions overwritten. It does not watch the Node, so a label change may
-take effect only after a restart. Until it has read the Node, the agent uses the labels that it read last, which it saves across
-restarts. Without a cluster, or if it has never read the Node, it uses ` + "`work.labels`" + `.
+In a cluster, the labels come from the Node. While the controller runs, the active overlay follows a change of a label within a
+minute. Until it has read the Node, the agent uses the labels that it read last, which it saves across restarts.
+Without a cluster, or if it has never read the Node, it uses ` + "`work.labels`" + `.
 `
 
 const docsIntro = `The agent reads these sources. Later ones override earlier ones:

@@ -128,6 +128,18 @@ func (s OverlaySelection) Name() string {
 	return s.Overlays[s.Active].Name
 }
 
+// LabelKeys returns the sorted keys of the labels that the overlays select by.
+func (s OverlaySelection) LabelKeys() (keys []string) {
+	for _, o := range s.Overlays {
+		requirements, _ := o.NodeSelector.parse().Requirements()
+		for _, r := range requirements {
+			keys = append(keys, r.Key())
+		}
+	}
+	slices.Sort(keys)
+	return slices.Compact(keys)
+}
+
 // selectOverlay chooses the first overlay whose selector matches the labels.
 func (o overrideSet) selectOverlay(c *Config, all []NodeOverlay) OverlaySelection {
 	s := OverlaySelection{Overlays: all, Active: -1}

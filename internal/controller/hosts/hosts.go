@@ -23,8 +23,8 @@ import (
 )
 
 // Trim is a cache transform that keeps only what the controller reads from a Host: its node, its agent, its conditions,
-// its open faults, its workloads, its failing checks and the parts that they name, its number of GPUs, its shortages and the condition types that the agent publishes.
-// Other objects are returned unchanged.
+// its open faults, its workloads, its failing checks and the parts that they name, its number of GPUs, its shortages,
+// its overlay labels and the condition types that the agent publishes. Other objects are returned unchanged.
 func Trim(obj any) (any, error) {
 	host, ok := obj.(*fettlev1alpha1.Host)
 	if !ok {
@@ -32,9 +32,8 @@ func Trim(obj any) (any, error) {
 	}
 	host.ManagedFields = nil
 	host.OwnerReferences = nil
-	if names := host.Status.ConditionTypes; len(names) > 0 {
-		host.Status.ConditionTypes = conditionTypes.Share(strings.Join(names, ","), slices.Clip(names))
-	}
+	host.Status.ConditionTypes = share(host.Status.ConditionTypes)
+	host.Status.OverlayLabels = share(host.Status.OverlayLabels)
 	host.Status.Faults = hoststatus.Faults(host, fettlev1alpha1.HostFault.IsOpen)
 	gpus := countGPUs(host)
 	trimParts(host)
@@ -52,8 +51,15 @@ func Trim(obj any) (any, error) {
 	return host, nil
 }
 
-// conditionTypes holds the lists that cached Hosts share.
-var conditionTypes intern.Table[[]string]
+// sharedLists holds the lists that cached Hosts share.
+var sharedLists intern.Table[[]string]
+
+func share(list []string) []string {
+	if len(list) == 0 {
+		return list
+	}
+	return sharedLists.Share(strings.Join(list, ","), slices.Clip(list))
+}
 
 // trimmedHealth is the shared placeholder for the health of cached Hosts. It must not be modified.
 var trimmedHealth = &fettlev1alpha1.HostHealth{}

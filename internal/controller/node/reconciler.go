@@ -245,8 +245,8 @@ func affectedRules(node *corev1.Node, decision taints.Decision, rules *taints.Ru
 	return uids
 }
 
-// reconcileHost creates the Host, or publishes the agent's state and the silences on it. The Node has already been updated.
-// again is the requeue delay, or 0 for none.
+// reconcileHost creates the Host, or publishes the agent's state, a change of labels and the silences on it. The Node has
+// already been updated. again is the requeue delay, or 0 for none.
 func (n *Reconciler) reconcileHost(ctx context.Context, node *corev1.Node, host *fettlev1alpha1.Host, s publish.HostUpdate) (again time.Duration, err error) {
 	if node.DeletionTimestamp != nil {
 		return 0, nil
@@ -259,6 +259,9 @@ func (n *Reconciler) reconcileHost(ctx context.Context, node *corev1.Node, host 
 	}
 	if s.Pending() {
 		err = n.Marker.MarkHost(ctx, host, s)
+	}
+	if err == nil {
+		err = hosts.SignalLabels(ctx, n.Client, host, node)
 	}
 	if err != nil || !known {
 		return 0, err

@@ -187,6 +187,7 @@ func hostChanged(before, after *fettlev1alpha1.Host) bool {
 		hoststatus.IsUnknown(before) != hoststatus.IsUnknown(after) ||
 		hoststatus.IsOverdue(before) != hoststatus.IsOverdue(after) ||
 		hoststatus.BootID(before) != hoststatus.BootID(after) ||
+		!slices.Equal(before.Status.OverlayLabels, after.Status.OverlayLabels) ||
 		!slices.Equal(before.Status.ConditionTypes, after.Status.ConditionTypes)
 }
 

@@ -92,3 +92,26 @@ func (s Set) Unpack() map[string]string {
 	}
 	return all
 }
+
+// Describe returns KEY=VALUE for each of the keys, or !KEY if the node lacks that label.
+func (s Set) Describe(keys []string) (described []string) {
+	for _, key := range keys {
+		if value, found := s.Lookup(key); found {
+			described = append(described, key+"="+value)
+		} else {
+			described = append(described, "!"+key)
+		}
+	}
+	return described
+}
+
+// Matches reports whether a result of Describe is true of s.
+func (s Set) Matches(described []string) bool {
+	for _, label := range described {
+		key, want, isPresent := strings.Cut(strings.TrimPrefix(label, "!"), "=")
+		if value, found := s.Lookup(key); found != isPresent || value != want {
+			return false
+		}
+	}
+	return true
+}

@@ -7,6 +7,7 @@ import (
 	"syscall"
 
 	"github.com/fettle-dev/fettle/internal/agent/config"
+	"github.com/fettle-dev/fettle/internal/decide/nodelabels"
 )
 
 // nodeLabels holds the Node labels that select the overlay.
@@ -37,6 +38,32 @@ func (w *Watcher) SetLabels(set map[string]string, known bool) {
 	case w.labelsChanged <- struct{}{}:
 	default: // a reload is already pending
 	}
+}
+
+// OverlayLabels returns what the last SetLabels passed for the labels that the overlays select by, in the form of
+// Host.status.overlayLabels. It does not block.
+func (w *Watcher) OverlayLabels() []string {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return nodelabels.Set(w.labels.set).Describe(w.labelKeys)
+}
+
+// reselectOverlay lets the active content follow the labels while a newer file is rejected.
+func (w *Watcher) reselectOverlay(apply func(config.Config)) {
+	if len(w.config.OverlaySelection.Overlays) == 0 {
+		return
+	}
+	next, err := w.filtered.Parse(w.content)
+	if err != nil || next.OverlaySelection.Active == w.config.OverlaySelection.Active {
+		return
+	}
+	next.KeepRestartOnlyKeys(w.config)
+	w.config = next
+	w.mu.Lock()
+	w.status.Generation++
+	w.mu.Unlock()
+	w.log.Info("active overlay changed", "overlay", next.OverlaySelection.Name())
+	apply(next)
 }
 
 // currentLabels returns the labels that select the overlay, and records them as used.

@@ -106,3 +106,46 @@ func TestUnchangedLabelsCauseNoReload(t *testing.T) {
 		})
 	}
 }
+
+func TestOverlayLabelsFollowTheFile(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "nodeagent.yaml")
+	put(t, path, byPool)
+	r := start(t, path, t.TempDir())
+	r.SetLabels(map[string]string{"pool": "train", "zone": "a"}, true)
+	for _, step := range []struct{ file, want string }{
+		{"", "pool=train"},
+		{`overlays: [{name: a, nodeSelector: "zone in (b),!spot"}, {name: b, nodeSelector: zone}]`, "!spot zone=a"},
+		{"surprise: true", "!spot zone=a"},
+		{level("warn"), ""},
+	} {
+		if step.file != "" {
+			put(t, path, step.file)
+			r.reload(r.apply)
+		}
+		if got := strings.Join(r.OverlayLabels(), " "); got != step.want {
+			t.Errorf("after the file %q: got %q, want %q", step.file, got, step.want)
+		}
+	}
+}
+
+func TestOverlaysFollowTheLabelsWhileTheFileIsRejected(t *testing.T) {
+	for name, content := range map[string]string{"invalid": "surprise: true", "empty": ""} {
+		t.Run(name, func(t *testing.T) {
+			path := filepath.Join(t.TempDir(), "nodeagent.yaml")
+			put(t, path, byPool)
+			r := start(t, path, t.TempDir())
+			put(t, path, content)
+			for _, step := range []struct {
+				pool    string
+				want    time.Duration
+				applies int
+			}{{"train", 20 * time.Second, 1}, {"train", 20 * time.Second, 1}, {"batch", time.Minute, 2}} {
+				r.SetLabels(map[string]string{"pool": step.pool}, true)
+				r.reload(r.apply)
+				if r.interval() != step.want || r.applies() != step.applies || r.Err() == nil {
+					t.Errorf("got the interval %s, %d applies and the error %v, want %+v and an error", r.interval(), r.applies(), r.Err(), step)
+				}
+			}
+		})
+	}
+}

@@ -75,6 +75,8 @@ type Watcher struct {
 	labels, usedLabels nodeLabels
 	// labelsSet is true once SetLabels has been called.
 	labelsSet bool
+	// labelKeys are the labels that the overlays of the active configuration select by.
+	labelKeys []string
 }
 
 // Start loads the configuration of an agent whose flags config.AddFlags registered. It never fails. If the file is
@@ -102,16 +104,18 @@ func Start(flags *pflag.FlagSet, kinds []probes.Kind) (config.Config, *Watcher) 
 	if err == nil {
 		w.config, w.content = c, content
 		w.status.Hash = hashOf(content)
-		return c, w
+	} else {
+		w.startWithFallback(err, read, content, last)
 	}
-	return w.startWithFallback(err, read, content, last), w
+	w.labelKeys = w.config.OverlaySelection.LabelKeys()
+	return w.config, w
 }
 
 // noWorkContent replaces an invalid file if no valid copy is known.
 const noWorkContent = "work: {disabled: true}"
 
 // startWithFallback uses the first valid one of: the file if it was read, its last valid content, and the defaults.
-func (w *Watcher) startWithFallback(cause error, read bool, content, last []byte) config.Config {
+func (w *Watcher) startWithFallback(cause error, read bool, content, last []byte) {
 	contents, fallbacks := [][]byte{[]byte(noWorkContent)}, []string{fallbackNoWork}
 	if errors.Is(cause, fs.ErrNotExist) {
 		contents, fallbacks = [][]byte{nil}, []string{fallbackDefaults}
@@ -129,7 +133,6 @@ func (w *Watcher) startWithFallback(cause error, read bool, content, last []byte
 	}
 	w.status.Hash = hashOf(w.content)
 	w.status.Err = &LoadError{Cause: cause, Fallback: fallbacks[used]}
-	return w.config
 }
 
 // Err returns the problem with the latest configuration, or nil if it is fully applied. It does not block.
@@ -156,6 +159,7 @@ func (w *Watcher) reload(apply func(config.Config)) (done bool) {
 	w.checkEnvFile()
 	content, err := w.read()
 	if err != nil {
+		w.reselectOverlay(apply)
 		w.saveLabels()
 		w.reject(err)
 		return errors.Is(err, fs.ErrNotExist) && w.labelsSaved
@@ -167,6 +171,9 @@ func (w *Watcher) reload(apply func(config.Config)) (done bool) {
 		if filtered, filteredErr := w.filtered.Parse(content); filteredErr == nil {
 			next, ignoredErr, err = filtered, err, nil
 		}
+	}
+	if err != nil {
+		w.reselectOverlay(apply)
 	}
 	// Store the labels after parsing, so that the stored labels are never older than the applied configuration.
 	w.saveLabels()
@@ -229,6 +236,7 @@ func (w *Watcher) accept(content []byte, next config.Config, ignoredErr error, a
 	}
 	w.mu.Lock()
 	w.status.LoadedAt, w.status.Hash = time.Now(), hashOf(content)
+	w.labelKeys = next.OverlaySelection.LabelKeys()
 	if len(changed) > 0 {
 		w.status.Generation++
 	}
