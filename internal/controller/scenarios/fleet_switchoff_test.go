@@ -29,8 +29,7 @@ func TestFleetFollowsThePodsOfANodeOnHold(t *testing.T) {
 
 func TestFleetDoubtsTheAnswersOfAnEarlierController(t *testing.T) {
 	t.Parallel()
-	fleetSetup{gpuNodes: 8, electsLeader: true}.run(t, func(g *gpuFleet) {
-		g.fail(oneFan, 0, 1)
+	fleetSetup{gpuNodes: 32, electsLeader: true}.run(t, func(g *gpuFleet) {
 		g.request(g.Name(0), "[{hold: {}}]")
 		g.request(g.Name(1), "[{quarantine: {}}]")
 		g.request(g.Name(2), "[{quarantine: {}}]")

@@ -35,9 +35,9 @@ The command creates one Maintenance per node. They start within the budget of th
 urgent, in its windows. To change those that wait, repeat the command with the same reason and other flags. A command
 for several nodes leaves out those on which it has succeeded; to run it there again, give another reason.
 
-Pods that the FleetPolicy selects as jobs are protected. The node is cordoned, and drained when they have
-finished. With --when-idle, it is not cordoned until then. --urgent without --when-idle evicts them. With
---evict-after, every request waits for them until that time, and no longer.
+Jobs are protected: the pods that the FleetPolicy selects, and all others that are no services. The node is cordoned,
+and drained when they have finished. With --when-idle, it is not cordoned until then. --urgent without --when-idle
+evicts them. With --evict-after, every request waits for them until that time, and no longer.
 
 A time is "2027-01-08 10:00", "Thu 10:00" for the next such day, RFC 3339, or a duration from now such as 3d. It is
 local unless it ends in a zone, such as UTC, +01:00 or Europe/Berlin.
