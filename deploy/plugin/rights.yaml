@@ -27,6 +27,8 @@ metadata:
 rules:
   - {apiGroups: [fettle.dev], resources: [hosts, fleetpolicies, maintenances, repairpolicies, silences], verbs: [get, list, watch]}
   - {apiGroups: [""], resources: [nodes], verbs: [get, list, watch]}
+  # ticket, which calls a node safe to switch off only while a controller is active
+  - {apiGroups: [coordination.k8s.io], resources: [leases], resourceNames: [fettle-controller, fettle-controller-canary], verbs: [get]}
   # release; the policy release-only.fettle.dev rejects any other change
   - {apiGroups: [fettle.dev], resources: [maintenances], verbs: [patch, release]}
 ---

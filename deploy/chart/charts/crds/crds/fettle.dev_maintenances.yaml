@@ -1317,7 +1317,7 @@ spec:
                   conditions are Drained, which is True while the node is drained, and Finished. RemovalAnnounced is True if another tool
                   has announced that it removes the node, and False if the work may be the reason. DrainStarted has the time of the first eviction, and PodsLeft names
                   the pods that the drain leaves. Reconciling is present while work remains, and Stalled if the request has failed.
-                  SafeToSwitchOff is present during a quarantine, and names the pods that remain.
+                  SafeToSwitchOff is present during a quarantine or a hold, and names the pods that remain. It is not updated while no controller runs, so use kubectl fettle ticket.
                 items:
                   description: Condition contains details for one aspect of the current
                     state of this API Resource.
