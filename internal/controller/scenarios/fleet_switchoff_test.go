@@ -57,15 +57,18 @@ func TestFleetDoubtsTheAnswersOfAnEarlierController(t *testing.T) {
 		g.startJobs(0, 1)
 		expect("without a controller", "unknown unknown unknown")
 
-		g.f.sim.ControllerConn.SetFaults(memapi.Faults{Hangs: func(r memapi.Request) bool { return r.Resource == "pods" }})
+		podsArrive := time.Now().Add(21 * time.Second)
+		g.f.sim.ControllerConn.SetFaults(memapi.Faults{Intercept: func(r memapi.Request) error {
+			if r.Resource == "pods" {
+				time.Sleep(time.Until(podsArrive))
+			}
+			return nil
+		}})
 		g.leader = g.f.startController(g.t, func(o *controller.Options) { o.LeaderElect = true })
 		for range 40 {
 			time.Sleep(500 * time.Millisecond)
 			expect("before the new controller has read the pods", "unknown unknown unknown")
 		}
-		g.f.sim.ControllerConn.SetFaults(memapi.Faults{})
-		time.Sleep(5 * time.Minute)
-		g.f.sim.Wake()
 		g.after(10 * time.Second)
 		expect("afterwards", "no no yes")
 	})

@@ -82,8 +82,8 @@ func (o *Objects) whyUnattended() string {
 
 // isUnconfirmed reports whether the answer in a Maintenance may be that of an earlier controller. The watchdog Lease must exist.
 func (o *Objects) isUnconfirmed(m *fettlev1alpha1.Maintenance) bool {
-	if o.Leader != nil && o.Watchdog.Spec.RenewTime.Before(o.Leader.Spec.AcquireTime) {
-		return true
+	if o.Leader != nil && o.Leader.Spec.AcquireTime != nil && !o.Watchdog.Spec.RenewTime.After(o.Leader.Spec.AcquireTime.Time) {
+		return true // the last leader has renewed it
 	}
 	return unconfirmed.Has(o.Watchdog.Annotations, m.Name)
 }

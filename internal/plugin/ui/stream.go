@@ -13,7 +13,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/decide/capacity"
 )
 
-// keepAlive is the longest silence on a stream. assets/stream.js shows the page as out of date after three times as long.
+// keepAlive is the longest silence on a stream. assets/stream.js shows the page as out of date after four times as long.
 const keepAlive = 3 * time.Second
 
 // update is one message of the fleet stream. It has only what has changed since the last one.

@@ -35,7 +35,7 @@ func TestAdviceWorksWithKubernetesControllers(t *testing.T) {
 		"--controllers=daemonset,statefulset,replicaset,job,podgc,nodelifecycle,taint-eviction-controller,serviceaccount,serviceaccount-token",
 	}})
 	c := &kubeCluster{cluster: &cluster{ControlPlane: plane}, users: map[string]string{}}
-	must.NoError(t, c.install(t.Context(), nil))
+	must.NoError(t, c.install(t.Context()))
 	t.Cleanup(func() { c.controller.Kill() })
 	must.NoError(t, c.Apply(t.Context(), "../../../deploy/plugin"))
 	for _, role := range []string{"fettle-viewer", "fettle-on-call"} {

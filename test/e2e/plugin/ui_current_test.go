@@ -59,6 +59,7 @@ func TestSafeToSwitchOffNeedsCurrentEvidence(t *testing.T) {
 		ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "job"},
 		Spec:       corev1.PodSpec{NodeName: node, Containers: []corev1.Container{{Name: "main", Image: "example.com/job"}}},
 	}
+	c.mustKubectl(t, "create", "serviceaccount", "default")
 	c.createRunning(t, job)
 	const cause = "no controller is active"
 	expectCode(t, run("ticket", node), 0, "Safe to switch off:  unknown", cause)
@@ -135,7 +136,6 @@ func TestPageIsLiveOnlyWhileItIsCurrent(t *testing.T) {
 	disturb("a frozen etcd", func() { c.SignalEtcd(syscall.SIGSTOP) }, func() { c.SignalEtcd(syscall.SIGCONT) })
 	disturb("a frozen command", func() { must.NoError(t, ui.Signal(syscall.SIGSTOP)) }, func() {
 		addNode()
-		time.Sleep(3 * time.Second) // until its last answer from the API server has expired
 		must.NoError(t, ui.Signal(syscall.SIGCONT))
 	})
 	disturb("a tab in the background", p.Hide, func() {

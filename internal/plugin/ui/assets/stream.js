@@ -2,8 +2,9 @@
 
 const retryAfter = 1000;
 
-// The plugin writes a line every three seconds while it runs; see stream.go.
-const maxSilence = 10000;
+// The plugin writes a line every three seconds while it runs. This is validFor of replica.go, so a plugin that resumes after a longer
+// silence reads the cluster again.
+const maxSilence = 12000;
 
 const streams = new Set();
 
