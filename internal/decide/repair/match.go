@@ -68,11 +68,11 @@ func (e *evaluation) matchNode(n *Node) faultyNode {
 			*into = make([]*faults.Match, len(rules))
 		}
 		(*into)[r] = &found[0]
-		e.Status.Rules[r].Matching++
+		e.countFaulty(n.Node.Name, &e.Status.Rules[r].RepairCounts)
 		free = free || busy == nil
 	}
 	if matches != nil || duringWork != nil {
-		e.Status.Matching++
+		e.countFaulty(n.Node.Name, &e.Status.RepairCounts)
 	}
 	switch {
 	case duringWork != nil:

@@ -1227,8 +1227,8 @@ spec:
                 x-kubernetes-list-type: map
               matching:
                 description: |-
-                  matching is the number of nodes that have the fault. It excludes nodes that are quarantined or being worked on for another
-                  reason.
+                  matching is the number of nodes that have the fault, or an open repair or a quarantine for it. It excludes nodes that are
+                  being worked on for another reason.
                 format: int32
                 maximum: 2147483647
                 minimum: -2147483648
@@ -1276,8 +1276,8 @@ spec:
                       type: string
                     matching:
                       description: |-
-                        matching is the number of nodes that have the fault. It excludes nodes that are quarantined or being worked on for another
-                        reason.
+                        matching is the number of nodes that have the fault, or an open repair or a quarantine for it. It excludes nodes that are
+                        being worked on for another reason.
                       format: int32
                       maximum: 2147483647
                       minimum: -2147483648
