@@ -27,7 +27,7 @@ type Retrospective struct {
 	Gaps     []Gap `json:"gaps,omitempty"`
 	// Total covers all nodes. It is a partial sum unless Complete is true.
 	Total Tally `json:"total"`
-	// Faults has an entry for each reason, the most frequent first.
+	// Faults has an entry for each reason. It, Activities and BadRollouts start with the most time lost.
 	Faults []Tally `json:"faults"`
 	// Activities has an entry for each of "fault", "request", "rollout" and "external" that has occurred.
 	Activities []Tally `json:"activities"`
@@ -93,9 +93,12 @@ func tallyFailures(faults []episode) []Tally {
 			faults[i].count = 0
 		}
 	}
-	return tallyBy(faults, func(e episode) string { return e.node })
+	all := tallyBy(faults, func(e episode) string { return e.node })
+	slices.SortStableFunc(all, func(a, b Tally) int { return b.Count - a.Count })
+	return all
 }
 
+// tallyBy returns a tally for each key, with the most time lost first.
 func tallyBy(episodes []episode, key func(episode) string) []Tally {
 	groups := map[string][]episode{}
 	for _, e := range episodes {
@@ -106,7 +109,7 @@ func tallyBy(episodes []episode, key func(episode) string) []Tally {
 		all = append(all, tally(name, groups[name]))
 	}
 	slices.SortStableFunc(all, func(a, b Tally) int {
-		return cmp.Or(b.Count-a.Count, cmp.Compare(b.OutOfServiceSeconds, a.OutOfServiceSeconds))
+		return cmp.Or(cmp.Compare(b.GPUSeconds, a.GPUSeconds), cmp.Compare(b.OutOfServiceSeconds, a.OutOfServiceSeconds), b.Count-a.Count)
 	})
 	return all
 }

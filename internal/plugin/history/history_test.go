@@ -61,6 +61,8 @@ func TestRetrospective(t *testing.T) {
 		"repeats, one with a taint":   {texts{fleettest.PastFault, fleettest.WithEntry(`repeats: 2, firstStart: "2026-01-01T09:00:00Z"`), logged(lost(50, 49))}, "60s, 3 fault 60s, 3 GPULost 60s, 3 a 60s"},
 		"repeats before the period":   {texts{fleettest.PastFault, fleettest.WithEntry(`repeats: 2, firstStart: "2025-01-01T09:00:00Z"`)}, "0s, 1 fault 0s, 1 GPULost 0s"},
 		"taint only":                  {texts{logged(lost(5, 4))}, "60s, 1 fault 60s, 1 GPULost 60s"},
+		"short faults and a long one": {texts{logged(logEntry(59, 40, capacity.Fault, "Long"), lost(30, 29), lost(5, 4))}, "1260s, 3 fault 1260s, 1 Long 1140s, 2 GPULost 120s, 3 a 1260s"},
+		"faults and a long request":   {texts{logged(logEntry(59, 40, capacity.Request, "hold"), lost(30, 29), lost(5, 4))}, "1260s, 1 request 1140s, 2 fault 120s, 2 GPULost 120s, 2 a 120s"},
 		"taint around a repair":       {repaired(logged(lost(30, 1))), "1740s, 1 fault 1740s, 1 GPULost 1740s"},
 		"late taint for an old fault": {texts{fleettest.GPULost, sameFault, fleettest.Tainted, logged(lost(1, 0))}, "60s, 1 fault 60s, 1 GPULost 60s"},
 		"repair without a log":        {repaired(), "480s, 1 fault 480s, 1 GPULost 480s"},

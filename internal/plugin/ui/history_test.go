@@ -16,7 +16,7 @@ func TestHistoryLeadsFromTheFleetToANode(t *testing.T) {
 	// Eight GPUs each, for 44 hours of faults, 2 of rollouts, 4 of a hold and 2 of a cordon.
 	p.AwaitText("[data-key='GPU hours lost']", "416")
 	p.AwaitText("[data-key='The records go back']", "21 d")
-	equal(t, "GPU hours by cause", p.Text("#top-causes td:last-child"), "352\n16.0\n32.0\n16.0")
+	equal(t, "GPU hours by cause", p.Text("#top-causes td:last-child"), "352\n32.0\n16.0\n16.0")
 	equal(t, "the node that fails most often", p.Text("#top-nodes tbody tr:first-child > :nth-child(-n+2)"), "gpu-0000\n3")
 	equal(t, "the part that fails most often", p.Text("#top-parts tbody tr:first-child > :nth-child(-n+2)"), "GPU "+gpuSerial(0)+"\n3")
 	equal(t, "days before the records", p.Count(".columns .unknown"), 10)
