@@ -49,7 +49,7 @@ prints contains a secret. Without that, other users of this machine cannot read 
 		},
 	}
 	cmd.Flags().Uint16Var(&port, "port", 0, "The `port` on 127.0.0.1 (default: any free port)")
-	cmd.Flags().StringVar(&groupBy, "group-by", "", "The node `label` that groups the heat map (default: the FleetPolicy's topologyKey, or the zone)")
+	cmd.Flags().StringVar(&groupBy, "group-by", "", "The node `label` that groups the heat map and is shown on tickets (default: the FleetPolicy's topologyKey, or the zone)")
 	return cmd
 }
 

@@ -33,6 +33,8 @@ type simulation struct {
 	fleet.Objects
 	// omitted is what the reader may not read.
 	omitted omissions
+	// groupBy is the value of --group-by.
+	groupBy string
 }
 
 func ago(d time.Duration) metav1.Time {
@@ -207,7 +209,7 @@ func serve(t *testing.T, s *simulation) *site {
 	web := &site{}
 	web.show(s)
 	web.Server = httptest.NewServer((&server{
-		token: testToken, cluster: "simulated", snapshots: &web.snapshots,
+		token: testToken, cluster: "simulated", groupBy: s.groupBy, snapshots: &web.snapshots,
 		watchNode: func(context.Context, string) *feed[nodeObjects] { return &web.own },
 	}).handler())
 	t.Cleanup(web.stop)

@@ -27,17 +27,10 @@ type cell struct {
 // diffCells returns the cells of the nodes by name, and how they differ from the earlier ones.
 func (s *snapshot) diffCells(before map[string]cell, label string) (after map[string]cell, changed []cell, removed []string) {
 	nodes := s.nodes()
-	rackKey := s.objects.RackKey()
 	after = make(map[string]cell, len(nodes))
 	for i := range nodes {
 		n := &nodes[i]
-		c := cell{Name: n.Name, Verdict: n.Verdict, Reason: n.Reason, NoPods: !n.TakesPods, Silenced: silencedOn(n)}
-		if value, has := n.Labels[label]; has {
-			c.Group = cmp.Or(value, "(empty)") // not a valid value of a label
-		}
-		if label != "" && label == rackKey {
-			c.Group = n.Rack
-		}
+		c := cell{Name: n.Name, Group: s.groupOf(n, label), Verdict: n.Verdict, Reason: n.Reason, NoPods: !n.TakesPods, Silenced: silencedOn(n)}
 		if after[c.Name] = c; before[c.Name] != c {
 			changed = append(changed, c)
 		}
@@ -48,6 +41,17 @@ func (s *snapshot) diffCells(before map[string]cell, label string) (after map[st
 		}
 	}
 	return after, changed, removed
+}
+
+// groupOf returns the group of a node, or "" if it lacks the label.
+func (s *snapshot) groupOf(n *fleet.Node, label string) string {
+	if label != "" && label == s.objects.RackKey() {
+		return n.Rack
+	}
+	if value, has := n.Labels[label]; has {
+		return cmp.Or(value, "(empty)") // not a valid value of a label
+	}
+	return ""
 }
 
 // defaultGroup returns the label of the racks, or else the first of the usual topology labels that a node has, or "".

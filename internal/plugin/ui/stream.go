@@ -89,11 +89,11 @@ func (s *server) streamNode(w http.ResponseWriter, r *http.Request) {
 }
 
 func (s *server) streamTickets(w http.ResponseWriter, r *http.Request) {
-	s.streamView(w, r, func(current *snapshot) any { return current.tickets() })
+	s.streamView(w, r, func(current *snapshot) any { return current.ticketsWithPlaces(s.groupBy) })
 }
 
 func (s *server) streamTicket(w http.ResponseWriter, r *http.Request) {
-	s.streamView(w, r, func(current *snapshot) any { return current.sheet(r.URL.Query().Get("node")) })
+	s.streamView(w, r, func(current *snapshot) any { return current.sheet(r.URL.Query().Get("node"), s.groupBy) })
 }
 
 func (s *server) streamHistory(w http.ResponseWriter, r *http.Request) {

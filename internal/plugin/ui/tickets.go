@@ -1,10 +1,9 @@
 package ui
 
 import (
+	"cmp"
 	"slices"
 	"time"
-
-	corev1 "k8s.io/api/core/v1"
 
 	"github.com/fettle-dev/fettle/internal/decide/maintenance"
 	"github.com/fettle-dev/fettle/internal/decide/parts"
@@ -39,15 +38,9 @@ type ticketRow struct {
 
 func (s *snapshot) listTickets() ticketList {
 	list := ticketList{Tickets: []ticketRow{}}
-	label := defaultGroup(s.objects)
-	places := map[string]string{}
-	for i := range s.objects.Nodes {
-		places[s.objects.Nodes[i].Name] = s.objects.Nodes[i].Labels[label]
-	}
 	all := tickets.List(s.objects, s.hints).Tickets
 	for i := range all {
 		row := rowOf(&all[i])
-		row.Place = places[row.Node]
 		if r := all[i].Rack; r != nil {
 			row.Rack = r.Name
 			row.Safe = r.CountSafe()
@@ -64,6 +57,27 @@ func (s *snapshot) listTickets() ticketList {
 		list.Tickets = append(list.Tickets, row)
 	}
 	return list
+}
+
+// places returns the label that groups the map, and the group of each node. groupBy is the value of --group-by.
+func (s *snapshot) places(groupBy string) (label string, byNode map[string]string) {
+	label = cmp.Or(groupBy, defaultGroup(s.objects))
+	byNode = map[string]string{}
+	nodes := s.nodes()
+	for i := range nodes {
+		byNode[nodes[i].Name] = s.groupOf(&nodes[i], label)
+	}
+	return label, byNode
+}
+
+// ticketsWithPlaces returns the tickets with the groups of their nodes.
+func (s *snapshot) ticketsWithPlaces(groupBy string) ticketList {
+	_, places := s.places(groupBy)
+	rows := slices.Clone(s.tickets().Tickets)
+	for i := range rows {
+		rows[i].Place = places[rows[i].Node]
+	}
+	return ticketList{Tickets: rows}
 }
 
 func rowOf(t *tickets.Ticket) ticketRow {
@@ -140,7 +154,7 @@ type sheetFault struct {
 	Log    []string     `json:"log,omitempty"`
 }
 
-func (s *snapshot) sheet(node string) sheet {
+func (s *snapshot) sheet(node, groupBy string) sheet {
 	o := s.objects
 	t := tickets.Of(o, node, "", s.hints)
 	// Without the Nodes, only a quarantine shows what is left to do.
@@ -156,8 +170,8 @@ func (s *snapshot) sheet(node string) sheet {
 	if !o.NodesUnread {
 		view.Command = s.hints.Plugin("ticket", node)
 	}
-	if label := defaultGroup(o); t.Current != nil {
-		view.addPlace(label, find(o.Nodes, func(n *corev1.Node) bool { return n.Name == node }).Labels[label])
+	if label, places := s.places(groupBy); places[node] != "" {
+		view.Host = slices.Insert(view.Host, 0, fleet.Fact{Label: "Place", Text: label + "=" + places[node]})
 	}
 	if t.WaitsFor != "" {
 		view.addRack(tickets.RackTicketOf(o, node, s.hints))
@@ -173,13 +187,6 @@ func (s *snapshot) sheet(node string) sheet {
 		view.Earlier = append(view.Earlier, earlier[i].AsEarlier())
 	}
 	return view
-}
-
-// addPlace adds the label that groups the map, which is usually the rack.
-func (view *sheet) addPlace(label, value string) {
-	if value != "" {
-		view.Host = slices.Insert(view.Host, 0, fleet.Fact{Label: "Place", Text: label + "=" + value})
-	}
 }
 
 func (view *sheet) addRack(r *tickets.RackTicket) {

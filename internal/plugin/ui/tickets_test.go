@@ -9,6 +9,7 @@ import (
 
 	"github.com/chromedp/chromedp"
 	"github.com/chromedp/chromedp/kb"
+	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
@@ -145,7 +146,7 @@ func TestSlots(t *testing.T) {
 		s := gpuFleet(1, nodeName)
 		s.quarantineGPU(0)
 		test.change(s)
-		slots := newSnapshot(&s.Objects, testHints, "").sheet(nodeName(0)).Slots
+		slots := newSnapshot(&s.Objects, testHints, "").sheet(nodeName(0), "").Slots
 		var faulty string
 		for _, one := range slots {
 			if len(one.Faults) > 0 {
@@ -155,5 +156,23 @@ func TestSlots(t *testing.T) {
 		equal(t, "slots with "+name, len(slots), test.slots)
 		equal(t, "faulty slots with "+name, strings.TrimSpace(faulty), test.faulty)
 		equal(t, "the last slot with "+name, slots[len(slots)-1].Slot.Slot, "16")
+	}
+}
+
+func TestTicketsShowTheGroupOfTheMap(t *testing.T) {
+	s := gpuFleet(1, nodeName)
+	s.quarantineGPU(0)
+	view := newSnapshot(&s.Objects, testHints, "")
+	for groupBy, want := range map[string]struct{ row, sheet string }{
+		"":                       {"rack-01", rackLabel + "=rack-01"},
+		corev1.LabelTopologyZone: {"zone-a", corev1.LabelTopologyZone + "=zone-a"},
+		"unused":                 {},
+	} {
+		var place string
+		if first := view.sheet(nodeName(0), groupBy).Host[0]; first.Label == "Place" {
+			place = first.Text
+		}
+		equal(t, "the sheet with --group-by "+groupBy, place, want.sheet)
+		equal(t, "the row with --group-by "+groupBy, view.ticketsWithPlaces(groupBy).Tickets[0].Place, want.row)
 	}
 }

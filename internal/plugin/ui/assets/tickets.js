@@ -40,7 +40,7 @@ const below = (text) => text && h('div', { class: 'muted' }, words(text));
 
 function row(t) {
   return h('tr', { 'data-key': t.node },
-    h('th', { scope: 'row' }, ticketLink(t.node), t.others && ` and ${count(t.others.length)} more`, below(t.rack ? `rack ${t.rack}` : t.place)),
+    h('th', { scope: 'row' }, ticketLink(t.node), t.others && ` and ${count(t.others.length)} more`, below(t.rack && `rack ${t.rack}`), t.place !== t.rack && below(t.place)),
     h('td', { class: 'tight' }, h('time', { datetime: t.since, title: t.since }, duration(Date.now() - Date.parse(t.since)))),
     h('td', {}, h('b', {}, words(t.faults.join(', '))), below(t.parts)),
     h('td', {}, words(excerpt(t.action, 110))),
