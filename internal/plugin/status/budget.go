@@ -38,7 +38,7 @@ func budget(o *fleet.Objects) *fleet.Budget {
 		b.Pools = append(b.Pools, fleet.PoolBudget{GPUPool: gpuPool, Max: f.Budget.MaxInPool[gpuPool], Nodes: counted[gpuPool]})
 	}
 	if d := o.Policy.Status.Disruption; d != nil { // the controller counts only while NodeWrights exist
-		b.Unavailable = int(d.Away)
+		b.Unavailable = max(int(d.Away), b.Unavailable) // its count can be older than the nodes that Pools names
 		b.Max = int(d.Max)
 		b.Waiting = d.Holds
 		if len(f.Budget.RackSizes) > 0 {

@@ -17,3 +17,12 @@ func TestSpentBudgetNamesSoundNodesAndTheirPool(t *testing.T) {
 	}
 	fleettest.InOrder(t, fleettest.AsJSON(t, s.Problems), want...)
 }
+
+func TestBudgetCountsAtLeastTheNodesThatItNames(t *testing.T) {
+	for reported, want := range map[string]int{"0": 1, "1": 1, "2": 2} {
+		o := fleettest.Cluster(t, fleettest.TenPercent, fleettest.Cordoned, `policy: {status: {disruption: {max: 1, away: `+reported+`}}}`)
+		if b := budget(o); b.Unavailable != want {
+			t.Errorf("the controller reports %s: got %d unavailable beside %q, want %d", reported, b.Unavailable, b.DescribePools(), want)
+		}
+	}
+}

@@ -67,7 +67,9 @@ func (s *snapshot) summarize(stale string) overview {
 	view.Problems = s.problems(status.Problems[:min(len(status.Problems), maxProblems)])
 	view.MoreProblems = len(status.Problems) - len(view.Problems)
 	view.Expected = status.Expected[:min(len(status.Expected), maxProblems)]
+	view.MoreExpected = len(status.Expected) - len(view.Expected)
 	view.Warnings = status.Warnings[:min(len(status.Warnings), maxProblems)]
+	view.MoreWarnings = len(status.Warnings) - len(view.Warnings)
 	view.Rollouts = s.rollouts(o.Rollouts())
 	return view
 }
@@ -89,7 +91,9 @@ type overview struct {
 	Problems     []problem        `json:"problems,omitempty"`
 	MoreProblems int              `json:"moreProblems,omitempty"`
 	Expected     []status.Problem `json:"expected,omitempty"`
+	MoreExpected int              `json:"moreExpected,omitempty"`
 	Warnings     []status.Problem `json:"warnings,omitempty"`
+	MoreWarnings int              `json:"moreWarnings,omitempty"`
 	Silences     []silence        `json:"silences,omitempty"`
 	MoreSilences int              `json:"moreSilences,omitempty"`
 	Rollouts     []rollout        `json:"rollouts,omitempty"`

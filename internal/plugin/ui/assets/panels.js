@@ -19,7 +19,7 @@ export function drawOverview(overview) {
     h('dt', {}, figure.label),
     h('dd', { class: 'value' }, figure.mark && mark(figure.mark), figure.value),
     h('dd', { title: figure.detail }, words(excerpt(figure.detail, maxDetail))),
-    figure.note && h('dd', { class: 'note muted' }, figure.note))));
+    figure.note && h('dd', { class: 'note muted', title: figure.fullNote }, words(figure.note)))));
   const drawn = panels.map((draw) => draw(overview)).filter(Boolean);
   render(byID('panels'), drawn.length > 1 && index(drawn.slice(1)), drawn, omissions(overview));
 }
@@ -37,6 +37,8 @@ function panel(id, title, total, ...content) {
 
 const heading = (...content) => h('h3', { class: 'split' }, content);
 
+const rest = (more) => more > 0 && h('p', { class: 'empty' }, `and ${count(more)} more`);
+
 function attention({ problems = [], moreProblems = 0, limited }) {
   return !limited && panel('attention', 'Needs a person', problems.length + moreProblems,
     problems.length === 0 && h('p', { class: 'empty' }, 'Nothing needs a person.'),
@@ -48,7 +50,7 @@ function attention({ problems = [], moreProblems = 0, limited }) {
       problem.fix && actions([problem.fix]),
       problem.silenceCommand && message('If it is a false alarm:'),
       command(problem.silenceCommand))),
-    moreProblems > 0 && h('p', { class: 'empty' }, `and ${count(moreProblems)} more`));
+    rest(moreProblems));
 }
 
 function tickets({ limited, omitted, tickets: total, oldestTickets: list = [] }) {
@@ -64,11 +66,11 @@ function omissions({ omitted }) {
 }
 
 function warnings(overview) {
-  return notices('warnings', 'Warnings', 'Degraded', overview.warnings);
+  return notices('warnings', 'Warnings', 'Degraded', overview.warnings, overview.moreWarnings);
 }
 
 function expected(overview) {
-  return notices('expected', 'Expected', 'Updating', overview.expected);
+  return notices('expected', 'Expected', 'Updating', overview.expected, overview.moreExpected);
 }
 
 function silences({ silences: list, moreSilences = 0 }) {
@@ -78,16 +80,17 @@ function silences({ silences: list, moreSilences = 0 }) {
       message(s.message),
       message(s.reach),
       actions(s.actions))),
-    moreSilences > 0 && h('p', { class: 'empty' }, `and ${count(moreSilences)} more`));
+    rest(moreSilences));
 }
 
-function notices(id, title, shape, list) {
-  return list && panel(id, title, list.length,
+function notices(id, title, shape, list, more = 0) {
+  return list && panel(id, title, list.length + more,
     list.map((entry) => h('article', { 'data-key': `${entry.reason} ${entry.subject} ${entry.message}` },
       heading(state(shape, entry.reason),
         entry.nodes?.length === 1 ? nodeLink(entry.nodes[0]) : h('span', { class: 'muted' }, words(entry.subject))),
       message(entry.message),
-      entry.fix && actions([entry.fix]))));
+      entry.fix && actions([entry.fix]))),
+    rest(more));
 }
 
 function subject(problem) {
