@@ -24,9 +24,14 @@ type figure struct {
 	Detail string `json:"detail"`
 	// Note explains what the detail counts.
 	Note string `json:"note,omitempty"`
+	// FullNote has what is too long for the note. The page shows it under the pointer.
+	FullNote string `json:"fullNote,omitempty"`
 	// Mark is the node state whose symbol calls attention to the figure.
 	Mark fleet.Verdict `json:"mark,omitempty"`
 }
+
+// maxNamedPools is the length up to which the budget's note names nodes. A longer one would take the room of the map.
+const maxNamedPools = 100
 
 // format is fmt.Sprintf with separators of thousands.
 func format(layout string, args ...any) string {
@@ -73,7 +78,12 @@ func nodeFigures(s *status.Status, all []corev1.Node) (pods, budget, agents figu
 		if b.Racks != nil {
 			budget.Label += ", in racks"
 		}
-		budget.Note = strings.Join(append(b.DescribePools(), "nodes that their own fault has closed do not count"), "; ")
+		pools := b.DescribePools()
+		if named := strings.Join(pools, "; "); len(named) > maxNamedPools {
+			budget.FullNote = named
+			pools = b.CountPools()
+		}
+		budget.Note = strings.Join(append(pools, "nodes that their own fault has closed do not count"), "; ")
 		if len(b.Waiting) > 0 {
 			budget.Detail, budget.Mark = budget.Detail+"; waiting: "+strings.Join(b.Waiting, ", "), fleet.Held
 		}

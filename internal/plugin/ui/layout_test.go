@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/chromedp/chromedp"
 
@@ -196,5 +197,49 @@ func TestPagesAreLegible(t *testing.T) {
 			p.Prefer("prefers-color-scheme", scheme)
 			equal(t, "low contrast in "+fragment+", "+scheme, browser.Eval[[]string](p, lowContrast), []string{})
 		}
+	}
+}
+
+// longName returns a name of 75 characters.
+func longName(i int) string {
+	return fmt.Sprintf("gke-research-training-prod-a3-megagpu-8g-pool-%04d.europe-west4-b.c.example", i)
+}
+
+// longNames returns a fleet in which three nodes have faults, and six others spend the disruption budget.
+func longNames(nodes int) *simulation {
+	s := gpuFleet(nodes, longName)
+	s.loseGPU(0, 2*oneDay, time.Hour)
+	s.awaitTechnician(0, remapFailed, time.Hour)
+	longReason := portLost
+	longReason.Reason = "PowerSupplyFailurePredicted"
+	s.awaitTechnician(1, longReason, time.Hour)
+	s.awaitJob(2)
+	for i := range 6 {
+		s.Nodes[3+i].Spec.Unschedulable = true
+	}
+	return s
+}
+
+// cutOff lists the elements that hide a part of their content at the side, even if they scroll.
+const cutOff = `[...document.querySelectorAll('html, body :not(.unseen)')].filter((e) => e.clientWidth > 0 && e.scrollWidth > e.clientWidth + 1
+	&& (e.matches('html') || getComputedStyle(e).overflowX !== 'visible')).map((e) => e.id || e.className + ': ' + e.textContent.slice(0, 60))`
+
+func TestLongNamesFitSmallWindows(t *testing.T) {
+	p := openFleet(t, longNames(48))
+	p.Do(chromedp.EmulateViewport(1024, 768))
+	settle(p)
+	p.AwaitText("#figures", "GPU nodes: ")
+	equal(t, "the map has a third of the window", browser.Eval[bool](p, `map.clientHeight > innerHeight / 3 && map.getBoundingClientRect().bottom <= innerHeight`), true)
+
+	resize(p, 768)
+	equal(t, "the problems begin in the window", browser.Eval[bool](p, `attention.getBoundingClientRect().top < innerHeight`), true)
+	node := "node=" + longName(0)
+	for fragment, selector := range map[string]string{
+		node: "#node .summary", "text=": "#panels:not([hidden])", "view=tickets": "#tickets", "view=tickets&" + node: "#sheet",
+		"view=history&table=days": "#day-table", "view=history&" + node: "#timeline",
+	} {
+		visit(p, fragment, selector)
+		equal(t, "cut off in "+fragment, browser.Eval[[]string](p, cutOff), []string{})
+		equal(t, "broken words in "+fragment, browser.Eval[[]string](p, brokenWords), []string{})
 	}
 }

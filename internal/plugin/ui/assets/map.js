@@ -16,6 +16,9 @@ const maxFew = 24;
 // The pixels that the title of a group needs after its name.
 const countWidth = 76;
 
+// The pixels of the map's border and padding above and below the groups.
+const frameHeight = 23;
+
 // The legend filters by a verdict, or by one of these.
 const traits = {
   Silenced: { label: 'Silenced fault', mark: 'silenced', has: (cell) => cell.silenced },
@@ -121,7 +124,9 @@ function drawGroup(name, list, grouped) {
 function resize() {
   const counts = [...map.children].map((group) => group.lastChild.childElementCount);
   const titleWidth = widest([...map.querySelectorAll('.title b')].map((title) => title.textContent), 600) + countWidth;
-  const { size, gap, columns } = fit(counts, box.width, box.height, titleWidth);
+  // In a narrow window, the map is as high as its groups, up to a limit.
+  const height = parseFloat(getComputedStyle(map).maxHeight) - frameHeight || box.height;
+  const { size, gap, columns } = fit(counts, box.width, height, titleWidth);
   document.body.classList.toggle('few', cells.size <= maxFew);
   map.style.setProperty('--cell', `${size}px`);
   map.style.setProperty('--gap', `${gap}px`);
@@ -160,7 +165,7 @@ function drawLegend() {
 }
 
 function readOut(cell) {
-  render(byID('readout'), cell && [mark(cell.verdict), h('b', {}, cell.name), h('span', {}, describe(cell))]);
+  render(byID('readout'), cell && [mark(cell.verdict), h('span', {}, h('b', {}, cell.name), ' ', describe(cell))]);
 }
 
 function setCursor(cell) {

@@ -21,10 +21,15 @@ export const verdicts = {
 // mark returns the symbol of a verdict. Text next to it must carry the meaning.
 export const mark = (verdict) => h('i', { class: `mark ${verdict}`, 'aria-hidden': 'true' });
 
+// A longer name, such as a reason, can break before its capitals.
+const maxUnbroken = 20;
+
+const piecesOf = (word) => word.split(/(?<=[-./:=_,])\b/).flatMap((piece) => (piece.length > maxUnbroken ? piece.split(/(?<=[a-z])(?=[A-Z])/) : piece));
+
 // words returns text whose lines break between words. Only a word that is longer than a line breaks, after punctuation if it has any.
 export function words(text = '') {
-  return text.split(/(\s+)/).map((word) => (/[-./:=_]./.test(word)
-    ? h('span', { class: 'word' }, word.split(/(?<=[-./:=_,])\b/).map((piece, i) => [i > 0 && h('wbr'), piece]))
+  return text.split(/(\s+)/).map((word) => (/[-./:=_]./.test(word) || word.trim().length > maxUnbroken
+    ? h('span', { class: 'word' }, piecesOf(word).map((piece, i) => [i > 0 && h('wbr'), piece]))
     : word));
 }
 
