@@ -37,6 +37,16 @@ func TestGrouping(t *testing.T) {
 	equal(t, "the default without nodes", defaultGroup(&fleet.Objects{}), "")
 }
 
+func TestOverviewCountsWhatItLeavesOut(t *testing.T) {
+	s := simulate(maxProblems + 2)
+	for i := range s.Nodes {
+		s.Nodes[i].Status.Conditions[0].Status = corev1.ConditionUnknown
+		s.repair(i, fettlev1alpha1.MaintenanceWorking).Status.Attempts[0].ActionTime = new(ago(time.Minute))
+	}
+	view := newSnapshot(&s.Objects, testHints, "").overview()
+	equal(t, "expected entries, shown and left out", []int{len(view.Expected), view.MoreExpected}, []int{maxProblems, 2})
+}
+
 func TestNodeWithoutTheLabelStaysInTheGroupOfItsRack(t *testing.T) {
 	s := simulate(2)
 	s.Policy.Spec.Disruption.TopologyKey = "clique"

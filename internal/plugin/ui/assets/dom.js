@@ -57,6 +57,8 @@ function update(current, next) {
   for (const { name, value } of next.attributes) {
     if (current.getAttribute(name) !== value) current.setAttribute(name, value);
   }
+  // Once the user has typed, the attribute no longer sets the text.
+  if (next.matches('input[value]')) current.value = next.value;
   render(current, [...next.childNodes]);
 }
 

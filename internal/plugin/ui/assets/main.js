@@ -1,58 +1,34 @@
-// Connects the streams, the address bar and the controls to the parts of the page.
+// Connects the streams, the view and the controls to the parts of the page.
 
 import { drawConnection } from './connection.js';
 import { byID, h, render } from './dom.js';
 import { applyCells, onlyShown, setFilter, setOpened, startMap } from './map.js';
+import { amend, closeNode, go, returnToPlace, startNavigation, view } from './navigation.js';
 import { drawNode } from './node.js';
-import { drawPage, followPage, isPage } from './pages.js';
+import { drawPage, followPage, hasMessage } from './pages.js';
 import { drawOverview } from './panels.js';
 import { address, count } from './parts.js';
+import { stored } from './storage.js';
 import { failure, follow, health } from './stream.js';
-
-// The fragment of the address has the view, so a reload keeps it.
-const view = { view: '', group: null, node: '', text: '', state: '', days: '', table: '', rows: '' };
 
 let overview = null;
 let details = null;
 let stopFleet = () => {};
 let stopNode = () => {};
-let opener = null;
 
-// The token is kept in storage, not in a cookie, because browsers send cookies to every port of a host. Storage can be
-// disabled, and then a reload needs the link again.
-const memory = new Map();
-function stored(key, value) {
-  if (value) memory.set(key, value);
-  try {
-    if (value) localStorage.setItem(key, value);
-    return memory.get(key) ?? localStorage.getItem(key);
-  } catch {
-    return memory.get(key);
-  }
-}
-
-function readAddress() {
-  const given = new URLSearchParams(location.hash.slice(1));
-  stored('token', given.get('token'));
-  const before = { ...view };
-  for (const key of Object.keys(view)) view[key] = given.get(key) ?? '';
-  view.group = given.get('group') ?? before.group;
-  if (!isPage(view.view)) view.view = '';
-  applyFilter({});
-  if (!overview || failure() || given.has('token') || view.group !== before.group) followFleet();
+function show(before, hasNewToken) {
+  drawFilter();
+  if (!overview || failure() || hasNewToken || view.group !== before.group) followFleet();
   followView();
-  if (!overview || (view.view === before.view && view.node === before.node)) return;
-  scrollTo(0, 0);
-  byID(view.view ? 'page' : (view.node && 'node') || 'map').focus({ preventScroll: true });
 }
 
-function writeAddress() {
-  const fragment = new URLSearchParams(Object.entries(view).filter(([key, value]) => value || (key === 'group' && value === '')));
-  history.replaceState(null, '', fragment.size ? `#${fragment}` : location.pathname);
-}
+const hasContent = () => overview && (view.view ? hasMessage() : !view.node || details);
 
 function followView() {
-  followPage(view, stored('token'), drawView);
+  followPage(view, stored('token'), () => {
+    drawView();
+    returnToPlace();
+  });
   drawView();
   followNode();
 }
@@ -72,8 +48,7 @@ function drawView() {
 
 // changePage changes a page without a new entry in the browser's history.
 function changePage(change) {
-  Object.assign(view, change);
-  writeAddress();
+  amend(change);
   if ('days' in change) followView();
   else drawView();
 }
@@ -90,6 +65,7 @@ function followFleet() {
       drawGroups();
     }
     applyCells(update);
+    returnToPlace();
   });
 }
 
@@ -106,6 +82,7 @@ function followNode() {
   stopNode = follow(`api/node?${new URLSearchParams({ name: view.node })}`, stored('token'), (update) => {
     details = update;
     drawNode(view.node, details);
+    returnToPlace();
   });
 }
 
@@ -117,33 +94,17 @@ function drawGroups() {
 }
 
 function applyFilter(change) {
-  Object.assign(view, change);
-  writeAddress();
+  amend(change);
+  drawFilter();
+}
+
+function drawFilter() {
   if (view.view) return;
   byID('search').value = view.text;
   setFilter({ text: view.text, state: view.state });
 }
 
-function openNode(name) {
-  if (omits('nodes')) {
-    location.hash = address({ view: 'tickets', node: name });
-    return;
-  }
-  if (!byID('node').contains(document.activeElement)) opener = document.activeElement;
-  view.node = name;
-  writeAddress();
-  followNode();
-  byID('node').scrollTop = 0;
-  byID('node').focus({ preventScroll: true });
-  scrollTo(0, 0);
-}
-
-function closeNode() {
-  view.node = '';
-  writeAddress();
-  followNode();
-  (opener?.isConnected && opener !== document.body ? opener : byID('map')).focus();
-}
+const openNode = (node) => go(omits('nodes') ? { view: 'tickets', node } : { ...view, node });
 
 function showPanel(panel) {
   panel.focus();
@@ -195,8 +156,8 @@ function handlePageKey({ key, target }) {
   const field = byID('page').querySelector('input');
   const first = byID('page').querySelector('#tickets a');
   if (key === '/' && field && target !== field) field.focus();
-  else if (key === 'Escape' && view.node && target !== field) location.hash = address({ view: view.view, days: view.days });
-  else if (key === 'Enter' && target.id === 'pick' && field.value.trim()) location.hash = address({ view: 'history', node: field.value.trim(), days: view.days });
+  else if (key === 'Escape' && view.node && target !== field) closeNode();
+  else if (key === 'Enter' && target.id === 'pick' && field.value.trim()) go({ view: 'history', node: field.value.trim(), days: view.days });
   else if (key === 'Enter' && target.id === 'find' && first) first.focus();
   else return false;
   return true;
@@ -222,19 +183,17 @@ document.addEventListener('keydown', (event) => {
 byID('search').addEventListener('input', ({ target }) => applyFilter({ text: target.value }));
 byID('page').addEventListener('input', ({ target }) => target.id === 'find' && changePage({ text: target.value }));
 byID('group').addEventListener('change', ({ target }) => {
-  view.group = target.value;
-  writeAddress();
+  amend({ group: target.value });
   followFleet();
 });
 health.addEventListener('change', () => {
   drawConnection(overview);
   drawView();
 });
-addEventListener('hashchange', readAddress);
 
 // Ages change without an update.
 setInterval(() => (view.view ? drawView() : view.node && drawNode(view.node, details)), 20000);
 
 setTheme();
 startMap(openNode);
-readAddress();
+startNavigation(show, hasContent);

@@ -84,6 +84,13 @@ export function setOpened(name) {
   if (shown.includes(cells.get(name))) moveCursor(cells.get(name));
 }
 
+export const cursorName = () => cursor?.name;
+
+// restoreCursor puts the cursor on a node, unless the map has one.
+export function restoreCursor(name) {
+  if (!cursor && shown.includes(cells.get(name))) setCursor(cells.get(name));
+}
+
 // onlyShown returns the node's name if the filter leaves exactly one.
 export const onlyShown = () => (shown.length === 1 ? shown[0].name : '');
 

@@ -14,6 +14,8 @@ let current = null; // the path of the stream, how to draw it, and its last mess
 
 export const isPage = (name) => name === 'tickets' || name === 'history';
 
+export const hasMessage = () => Boolean(current?.message);
+
 function choose({ view, node, days }) {
   if (view === 'history') return { path: `api/history?${new URLSearchParams({ days: periodOf(days), node })}`, draw: node ? drawTimeline : drawHistory };
   return node ? { path: `api/ticket?${new URLSearchParams({ node })}`, draw: drawSheet } : { path: 'api/tickets', draw: drawTickets };
@@ -37,7 +39,10 @@ export function followPage(view, token, onMessage) {
 // drawPage draws the last message. Until the first arrives, it leaves another period of the same view in place, with its focus.
 export function drawPage(view, overview) {
   page.hidden = !current || !overview;
-  if (page.hidden) return;
+  if (page.hidden) {
+    render(page); // the next visit must not start with the content of this one
+    return;
+  }
   const key = `${view.view} ${view.node}`;
   const note = (text) => render(page, h('p', { class: 'card empty', 'data-key': 'note' }, text));
   if (overview.omitted?.includes('repairs')) note('Tickets and the history need permission to list and watch Maintenances and RepairPolicies.');

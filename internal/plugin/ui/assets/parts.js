@@ -85,7 +85,7 @@ export const message = (text) => text && h('p', { class: 'message' }, words(text
 // liveMessage is for text that can call a node safe to switch off. It is hidden while the page is out of date.
 export const liveMessage = (text) => text && h('p', { class: 'message while-live' }, words(text));
 
-// address returns the fragment for a view. main.js has its keys.
+// address returns the fragment for a view. navigation.js has its keys.
 export const address = (view) => `#${new URLSearchParams(Object.entries(view).filter(([, value]) => value))}`;
 
 export const link = (view, ...content) => h('a', { class: 'link', href: address(view) }, content);
