@@ -375,11 +375,17 @@ func (p *restorable) assertRolloutsOfc6275df4() {
 }
 
 func (p *restorable) setFault(node string, fault fettlev1alpha1.HostCheck) {
-	for i := range p.Size() {
-		if p.Name(i) == node {
-			must.NoError(p.t, p.SetCheck(p.t.Context(), i, fault))
-		}
-	}
+	must.NoError(p.t, p.SetCheck(p.t.Context(), p.indexOf(node), fault))
+}
+
+func (p *restorable) indexOf(node string) int {
+	return slices.IndexFunc(span(0, p.Size()), func(i int) bool { return p.Name(i) == node })
+}
+
+// startJob starts a protected pod.
+func (p *restorable) startJob(name, node string) {
+	p.apply(`{apiVersion: v1, kind: Pod, metadata: {namespace: default, name: %s, labels: {batch.kubernetes.io/job-name: training}},
+  spec: {nodeName: %s, containers: [{name: main, image: example.com/main}]}, status: {phase: Running}}`, name, node)
 }
 
 func releasedNode(t *testing.T, commit, name string) *corev1.Node {
@@ -432,8 +438,7 @@ func (p *restorable) loadReleased(r releasedCluster, inPlace bool, bare ...strin
 	p.Fleet = p.startReleasedNodes(r, nodes.Items, &fleet.Work{})
 	p.blockDrain(r.draining)
 	for _, node := range r.jobs {
-		p.apply(`{apiVersion: v1, kind: Pod, metadata: {namespace: default, name: training, labels: {batch.kubernetes.io/job-name: training}},
-  spec: {nodeName: %s, containers: [{name: main, image: example.com/main}]}, status: {phase: Running}}`, node)
+		p.startJob("training", node)
 	}
 	p.remove("fleetpolicy/default")
 	objects := releasedObjects(p.t, r.commit, "nodes", "fleetpolicies", "deploymentpolicies", "nodewrights", "configmaps", "repairpolicies", "maintenances", "operations")
