@@ -242,7 +242,7 @@ func (s *setup) addComponents(ctx context.Context) error {
 		PlannedDowntime: rollouts.PlannedDowntime, LastUnreachable: s.leadership.lastUnreachable,
 		Annotate: func(annotations map[string]string, now time.Time) {
 			n.Outages.StoreCoverage(annotations, now)
-			rollouts.StoreUnconfirmed(annotations)
+			rollouts.StoreUnconfirmed(annotations, now)
 		},
 		IsSetAside:         nodes.isSetAside,
 		HasAgentConditions: nodes.hasAgentConditions,

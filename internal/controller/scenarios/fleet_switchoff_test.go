@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/controller"
 	plugin "github.com/fettle-dev/fettle/internal/plugin/fleet"
 	"github.com/fettle-dev/fettle/internal/plugin/tickets"
@@ -21,6 +22,9 @@ func TestFleetFollowsThePodsOfANodeOnHold(t *testing.T) {
 		g.after(time.Minute, g.safeToSwitchOff().are(0))
 		g.startJobs(0) // as one that tolerates the cordon
 		g.after(5*time.Second, g.tickets().are(0), g.safeToSwitchOff().none())
+		if hold := g.objects().ListMaintenances(false)[0]; !strings.HasPrefix(hold.Message, "pods have arrived") {
+			g.t.Errorf("the hold reports %q", hold.Message)
+		}
 		g.after(time.Hour, g.safeToSwitchOff().none(), g.evicted().none())
 		g.endJobs(0)
 		g.after(5*time.Second, g.safeToSwitchOff().are(0))
@@ -50,7 +54,7 @@ func TestFleetDoubtsTheAnswersOfAnEarlierController(t *testing.T) {
 			}
 		}
 		g.f.sim.Wake()
-		g.after(10 * time.Second)
+		g.after(30 * time.Second)
 		expect("with a controller", "yes yes yes")
 
 		g.leader.Stop()
@@ -71,5 +75,22 @@ func TestFleetDoubtsTheAnswersOfAnEarlierController(t *testing.T) {
 		}
 		g.after(10 * time.Second)
 		expect("afterwards", "no no yes")
+
+		// After a stall, the controller can renew its Leases before it has received the pods that it has missed.
+		g.f.sim.Wake()
+		resumes := time.Now().Add(20 * time.Second)
+		g.f.sim.ControllerConn.SetFaults(memapi.Faults{Intercept: func(r memapi.Request) error {
+			if strings.HasSuffix(r.Path, fettlev1alpha1.CanaryLease) {
+				time.Sleep(time.Until(resumes))
+			}
+			return nil
+		}})
+		time.Sleep(11 * time.Second)
+		for time.Now().Before(resumes.Add(5 * time.Second)) {
+			expect("around the end of a stall", "no no unknown")
+			time.Sleep(250 * time.Millisecond)
+		}
+		g.after(15 * time.Second)
+		expect("after a stall", "no no yes")
 	})
 }

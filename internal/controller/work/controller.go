@@ -193,10 +193,9 @@ func (c *Controller) MaintenancesOf(node string) []*fettlev1alpha1.Maintenance {
 	return c.ledger.HistoryOf(node)
 }
 
-// StoreUnconfirmed names, among the annotations of the watchdog Lease, the Maintenances that only an earlier controller has found safe to
-// switch off.
-func (c *Controller) StoreUnconfirmed(annotations map[string]string) {
-	c.executor.StoreUnconfirmed(annotations)
+// StoreUnconfirmed names, among the annotations of the watchdog Lease, the Maintenances that may no longer be safe to switch off.
+func (c *Controller) StoreUnconfirmed(annotations map[string]string, now time.Time) {
+	c.executor.StoreUnconfirmed(annotations, now)
 }
 
 // Disruption returns the usage of the cluster-wide disruption budget, or nil if there is none.

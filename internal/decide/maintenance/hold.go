@@ -9,6 +9,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/decide/eviction"
 	"github.com/fettle-dev/fettle/internal/decide/planner"
 	"github.com/fettle-dev/fettle/internal/reasons"
 )
@@ -18,6 +19,9 @@ func IsOnHold(m *fettlev1alpha1.Maintenance) bool {
 	return m.Status.Phase == fettlev1alpha1.MaintenanceOnHold && !isHoldOver(m)
 }
 
+// HasNewPods reports whether pods have arrived on a node on hold that its drain had emptied.
+func HasNewPods(m *fettlev1alpha1.Maintenance) bool { return hasPods(m) && DescribePodsLeft(m) == "" }
+
 // isHoldOver reports whether a user has ended a hold in any way.
 func isHoldOver(m *fettlev1alpha1.Maintenance) bool { return isReleased(m) || IsCancelled(m) }
 
@@ -26,7 +30,11 @@ func (v *view) keepOnHold(a *fettlev1alpha1.Attempt) {
 	if draining, _ := v.drain(a, true); draining {
 		return
 	}
-	message := cmp.Or(DescribePodsLeft(v.m), "the node is drained and on hold") + reasons.Plugin.Run("when the work is done", "release "+v.m.Spec.NodeName).Clause()
+	state := "the node is drained and on hold"
+	if IsOnHold(v.Maintenance) && v.Pods != nil && !v.isEmpty() { // at the end of the drain, their list can lag
+		state = "pods have arrived since the drain: " + eviction.Progress{Remaining: v.Pods.Remaining}.Fill(maxPodsLeft)
+	}
+	message := cmp.Or(DescribePodsLeft(v.m), state) + reasons.Plugin.Run("when the work is done", "release "+v.m.Spec.NodeName).Clause()
 	v.waitFor(fettlev1alpha1.MaintenanceOnHold, AwaitsRelease, message)
 }
 

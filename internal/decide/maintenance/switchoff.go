@@ -77,10 +77,10 @@ func (v *view) setSafeToSwitchOff() {
 	})
 }
 
-// hasPods reports whether pods are known to run on the node of a quarantine.
+// hasPods reports whether pods are known to run on the node of a quarantine or a hold.
 func hasPods(m *fettlev1alpha1.Maintenance) bool {
 	c := apimeta.FindStatusCondition(m.Status.Conditions, fettlev1alpha1.MaintenanceSafeToSwitchOff)
-	return m.Quarantines() && c != nil && c.Reason == PodsRemain
+	return c != nil && c.Reason == PodsRemain
 }
 
 // DescribeQuarantine returns the message of the Node's condition. It never calls the node safe, because it stays when the controller stops.
@@ -123,4 +123,7 @@ func DoubtSwitchOff(m *fettlev1alpha1.Maintenance, cause string) {
 	c.Status = metav1.ConditionUnknown
 	c.Reason = PodsUnknown
 	c.Message = unknown + cause
+	if IsOnHold(m) { // its message calls the node drained
+		m.Status.WaitingFor = &fettlev1alpha1.WaitingFor{Reason: AwaitsRelease, Message: c.Message}
+	}
 }

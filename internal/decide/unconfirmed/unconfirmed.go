@@ -1,16 +1,19 @@
-// Package unconfirmed is the format in which a controller that has just started names the Maintenances whose condition SafeToSwitchOff
-// is True only by the word of an earlier controller. It writes that to its watchdog Lease, and the plugin reads it.
+// Package unconfirmed is the format in which a controller that has just started or resumed names the Maintenances whose condition
+// SafeToSwitchOff may be True although pods have arrived. It writes that to its watchdog Lease, and the plugin reads it.
 package unconfirmed
 
 import (
 	"slices"
 	"strings"
+	"time"
 )
 
 const (
 	annotation = "fettle.dev/unconfirmed"
 	// All stands for every name.
 	All = "*"
+	// MaxAge is how long a renewal of the Lease vouches for the other Maintenances. It is twice the time between renewals.
+	MaxAge = 10 * time.Second
 	// maxNames keeps the annotation far below the size limit of the API server.
 	maxNames = 200
 )

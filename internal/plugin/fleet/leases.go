@@ -62,8 +62,10 @@ func (o *Objects) HasActiveController() bool {
 }
 
 func (o *Objects) isValid(lease *coordinationv1.Lease) bool {
-	return cmp.Or(o.LeasesRead, o.Now).Before(expiry(lease))
+	return o.leaseTime().Before(expiry(lease))
 }
+
+func (o *Objects) leaseTime() time.Time { return cmp.Or(o.LeasesRead, o.Now) }
 
 func expiry(lease *coordinationv1.Lease) time.Time {
 	if lease == nil || lease.Spec.RenewTime == nil {

@@ -60,7 +60,7 @@ func (o *Objects) DoubtSafety(cause string) {
 		case cause != "":
 			maintenance.DoubtSwitchOff(m, cause)
 		case o.isUnconfirmed(m):
-			maintenance.DoubtSwitchOff(m, "the controller has just started, and has not checked the node's pods yet")
+			maintenance.DoubtSwitchOff(m, "the controller has just started or resumed, and has not checked the node's pods yet")
 		}
 	}
 }
@@ -74,7 +74,7 @@ func (o *Objects) whyUnattended() string {
 		return "the controller's Leases cannot be read: " + err.Error()
 	case !o.HasActiveController():
 		return "no controller is active, so pods can have started on the node since the last check"
-	case !o.isValid(o.Watchdog):
+	case !o.isValid(o.Watchdog), o.leaseTime().Sub(o.Watchdog.Spec.RenewTime.Time) > unconfirmed.MaxAge:
 		return "the controller does not renew the Lease " + fettlev1alpha1.CanaryLease + ", so it may not see the node's pods"
 	}
 	return ""

@@ -36,6 +36,7 @@ func TestSafeToSwitchOffNeedsAnActiveController(t *testing.T) {
 		"a leader that was killed":        {`now: "2026-01-01T12:00:15Z"`, nil, "unknown", "no controller is active"},
 		"a controller that has never run": {`{leader: null, watchdog: null}`, nil, "unknown", "no controller is active"},
 		"a leader without its watchdog":   {`watchdog: {spec: {renewTime: "2026-01-01T11:59:00.000000Z"}}`, nil, "unknown", "does not renew"},
+		"a leader that hangs":             {`now: "2026-01-01T12:00:07Z"`, nil, "unknown", "does not renew"},
 		"a leader that has just begun":    {`leader: {spec: {acquireTime: "2026-01-01T11:59:58.000000Z"}}`, nil, "unknown", "just started"},
 		"a leader that has checked none":  {`watchdog: {metadata: {annotations: {fettle.dev/unconfirmed: "*"}}}`, nil, "unknown", "just started"},
 		"a leader that has checked it":    {`watchdog: {metadata: {annotations: {fettle.dev/unconfirmed: "other,another"}}}`, nil, "yes", ""},

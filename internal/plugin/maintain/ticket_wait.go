@@ -11,6 +11,7 @@ import (
 
 	"github.com/fettle-dev/fettle/internal/cli"
 	"github.com/fettle-dev/fettle/internal/decide/maintenance"
+	"github.com/fettle-dev/fettle/internal/plugin/fleet"
 	"github.com/fettle-dev/fettle/internal/plugin/session"
 	"github.com/fettle-dev/fettle/internal/plugin/tickets"
 )
@@ -46,7 +47,8 @@ func (w *safetyWait) print(ctx context.Context, s *session.Session, read func(co
 		}
 		selected := output.selected()
 		unsafe := slices.IndexFunc(selected, func(t tickets.Ticket) bool { return t.SafeToSwitchOff.Status != metav1.ConditionTrue })
-		if unsafe < 0 {
+		if unsafe < 0 { // a node on hold need not have a ticket
+			fmt.Fprintf(s.ErrOut, "safe to switch off: %s\n", fleet.Count(len(selected), "node"))
 			return true, nil
 		}
 		t := &selected[unsafe]

@@ -56,7 +56,7 @@ var (
 		if m.Finished() || m.Spec.Released || m.Spec.Cancelled || m.DeletionTimestamp != nil {
 			return missed
 		}
-		return reachedIf(m.Status.Phase == fettlev1alpha1.MaintenanceOnHold)
+		return reachedIf(m.Status.Phase == fettlev1alpha1.MaintenanceOnHold && !maintenance.HasNewPods(m))
 	}}
 	returned = goal{until: "the Maintenances have given their nodes back", deleted: reached, check: func(m *fettlev1alpha1.Maintenance) outcome {
 		stays := m.Quarantines() && !maintenance.ReleasePending(m) && !fleet.IsForced(m)

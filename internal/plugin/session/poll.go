@@ -13,6 +13,9 @@ import (
 // pollInterval is the shortest time between two reads of a command that waits.
 const pollInterval = time.Second
 
+// RefusalTime is how long the API server must refuse what it has allowed before, until that counts. It refuses everything while it starts.
+const RefusalTime = time.Minute
+
 // ErrTimeout is the result of Poll if the timeout expires.
 var ErrTimeout = errors.New("timed out")
 
@@ -32,6 +35,7 @@ func (s *Session) Poll(ctx context.Context, timeout time.Duration, check func(co
 		ctx, cancel = context.WithDeadlineCause(ctx, began.Add(timeout), ErrTimeout)
 		defer cancel()
 	}
+	var refused time.Time
 	for warned := false; ; {
 		select {
 		case <-ctx.Done():
@@ -39,12 +43,18 @@ func (s *Session) Poll(ctx context.Context, timeout time.Duration, check func(co
 		case <-time.After(max(pollInterval, min(4*time.Since(began), 15*pollInterval))): // read a large cluster less often
 		}
 		began = time.Now()
-		switch done, err = check(ctx); {
+		done, err = check(ctx)
+		if !apierrors.IsForbidden(err) {
+			refused = time.Time{}
+		} else if refused.IsZero() {
+			refused = began
+		}
+		switch {
 		case err == nil && done:
 			return nil
 		case err == nil:
 			warned = false
-		case ctx.Err() != nil:
+		case ctx.Err() != nil, !refused.IsZero() && time.Since(refused) < RefusalTime:
 		case !transient(err):
 			return err
 		case !warned:

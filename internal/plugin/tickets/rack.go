@@ -11,6 +11,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	"github.com/fettle-dev/fettle/internal/decide/maintenance"
 	"github.com/fettle-dev/fettle/internal/decide/racks"
 	"github.com/fettle-dev/fettle/internal/decide/ticket"
 	"github.com/fettle-dev/fettle/internal/plugin/fleet"
@@ -31,15 +32,32 @@ type RackTicket struct {
 	ReturnCommand string `json:"returnCommand,omitempty"`
 }
 
-// CountSafe returns how many of the nodes are safe to switch off, such as "1 of 18".
+// CountSafe returns how many of the nodes are safe to switch off, such as "1 of 18". It returns "unknown" if none is known to be,
+// but some may be.
 func (r *RackTicket) CountSafe() string {
-	safe := 0
-	for i := range r.Nodes {
-		if r.Nodes[i].SafeToSwitchOff.Status == metav1.ConditionTrue {
-			safe++
-		}
+	safe := len(r.answers(metav1.ConditionTrue))
+	if safe == 0 && len(r.answers(metav1.ConditionUnknown)) > 0 {
+		return "unknown"
 	}
 	return fmt.Sprintf("%d of %d", safe, len(r.Nodes))
+}
+
+// describeSafe is CountSafe as a sentence, with the cause if that is unknown.
+func (r *RackTicket) describeSafe() string {
+	if count := r.CountSafe(); count != "unknown" {
+		return count + " nodes in this ticket"
+	}
+	return "unknown: " + maintenance.SwitchOffCause(r.answers(metav1.ConditionUnknown)[0])
+}
+
+// answers returns the messages of the nodes whose SafeToSwitchOff has a status.
+func (r *RackTicket) answers(status metav1.ConditionStatus) (messages []string) {
+	for i := range r.Nodes {
+		if safety := r.Nodes[i].SafeToSwitchOff; safety.Status == status {
+			messages = append(messages, safety.Message)
+		}
+	}
+	return messages
 }
 
 // ListTickets is ticket.List. It is empty without the Maintenances, as in deadSince.

@@ -228,7 +228,7 @@ func (r *RackTicket) Facts() []fleet.Fact {
 		{Label: "Action", Text: r.Action},
 		{Label: "Fault", Text: text.Join(", ", r.Reasons...)},
 		{Label: "Began", Text: fleet.Timestamp(r.Since)},
-		{Label: "Safe to switch off", Text: r.CountSafe() + " nodes in this ticket"},
+		{Label: "Safe to switch off", Text: r.describeSafe()},
 		{Label: "Warning", Text: text.Prefixed("the rack has other nodes, which can run jobs: ", text.Join(", ", r.OtherNodes...))},
 	}, func(f fleet.Fact) bool { return f.Text == "" })
 }

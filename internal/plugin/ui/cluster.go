@@ -11,14 +11,11 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/fettle-dev/fettle/internal/plugin/fleet"
+	"github.com/fettle-dev/fettle/internal/plugin/session"
 )
 
-const (
-	// minInterval is the shortest time between two updates of the page. Changes within it share one update.
-	minInterval = 500 * time.Millisecond
-	// refusalTime is how long a kind that the user could read must be refused until the page goes on without it.
-	refusalTime = time.Minute
-)
+// minInterval is the shortest time between two updates of the page. Changes within it share one update.
+const minInterval = 500 * time.Millisecond
 
 // cluster reads the API server.
 type cluster struct {
@@ -52,7 +49,7 @@ func (c *cluster) keepCurrent(ctx context.Context, r *replica, snapshots *feed[*
 	last, _ := snapshots.latest()
 	var refused time.Time
 	required := func() []bool {
-		if !refused.IsZero() && time.Since(refused) > refusalTime {
+		if !refused.IsZero() && time.Since(refused) > session.RefusalTime {
 			return make([]bool, len(kinds))
 		}
 		return last.readable
@@ -83,7 +80,7 @@ func (c *cluster) keepCurrent(ctx context.Context, r *replica, snapshots *feed[*
 			cause = c.explainBriefly(ctx, err)
 		case refused.IsZero():
 			refused = time.Now()
-		case time.Since(refused) > refusalTime:
+		case time.Since(refused) > session.RefusalTime:
 			cause = c.explainBriefly(ctx, err)
 		}
 		snapshots.publish(last.outOfDate(cause))

@@ -16,6 +16,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/fettle-dev/fettle/internal/plugin/fleet"
+	"github.com/fettle-dev/fettle/internal/plugin/session"
 	"github.com/fettle-dev/fettle/test/must"
 	"github.com/fettle-dev/fettle/test/simcluster/memapi"
 )
@@ -117,7 +118,7 @@ func TestOnlyALastingRefusalRemovesTheMap(t *testing.T) {
 			w.expect(2*time.Second, "", 1)
 		}
 		w.refuse(ofNodes)
-		equal(w.t, "omitted", w.expect(refusalTime+5*time.Second, "", 0).omitted, omissions{topicNodes})
+		equal(w.t, "omitted", w.expect(session.RefusalTime+5*time.Second, "", 0).omitted, omissions{topicNodes})
 		w.user.SetFaults(memapi.Faults{})
 		w.expect(refusalInterval+time.Second, "", 1)
 	})

@@ -9,6 +9,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/decide/maintenance"
 	"github.com/fettle-dev/fettle/internal/decide/parts"
 	"github.com/fettle-dev/fettle/internal/plugin/fleet"
 	"github.com/fettle-dev/fettle/internal/plugin/tickets"
@@ -204,7 +205,7 @@ func progress(o *fleet.Objects, n *fleet.Node, why *Explanation, t *tickets.Tick
 	}
 	add("Parts", first("parts"))
 	add("Release", first("release"))
-	if n.SafeToSwitchOff.Status != "" {
+	if n.SafeToSwitchOff.Status != "" || slices.ContainsFunc(open, maintenance.IsOnHold) {
 		add("Power", t.SafeToSwitchOff.Message)
 	}
 	return facts

@@ -37,8 +37,8 @@ func TestTicketAndVerifiedRelease(t *testing.T) {
 	c.apply(t, `{apiVersion: fettle.dev/v1alpha1, kind: RepairPolicy, metadata: {name: technician}, spec: {nodeSelector: {matchLabels: {pool: technician}},
   mode: Automatic, rules: [{name: gpu, when: [{reasons: [GPULost]}], steps: [{reboot: {}}]}], verify: {soak: 0s, timeout: 10s}}}`)
 	c.awaitOutput(t, []string{"ticket", node}, broken.Serial, "no pods remain", "Quarantined", "Xid 79", "reboot at", "kubectl fettle release "+node)
-	inOrder(t, c.outputOf(t, "ticket"), node, "technician", "yes", "GPULost", broken.Serial)
-	inOrder(t, c.outputOf(t, "repairs", "list"), "SAFE TO SWITCH OFF", node, "yes", "GPULost", "kubectl fettle ticket")
+	inOrder(t, c.awaitOutput(t, []string{"ticket"}, " yes ").Stdout, node, "technician", "yes", "GPULost", broken.Serial)
+	inOrder(t, c.awaitOutput(t, []string{"repairs", "list"}, " yes ").Stdout, "SAFE TO SWITCH OFF", node, "yes", "GPULost", "kubectl fettle ticket")
 	expectCode(t, c.run(t, "release", node), 1, "still has a fault: gpu-devices reports GPULost. Continue?")
 	expectCode(t, c.run(t, "release", node, "--force"), 1, "will repair or quarantine it again", "silence "+node+" GPULost --part "+broken.Serial, "Continue?")
 

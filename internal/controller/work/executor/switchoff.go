@@ -3,6 +3,7 @@ package executor
 import (
 	"context"
 	"sync"
+	"time"
 
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/apimachinery/pkg/util/sets"
@@ -37,7 +38,12 @@ type confirmations struct {
 	mu   sync.Mutex
 	uids sets.Set[types.UID]
 	done bool
+	// renewed is the time of the last renewal of the watchdog Lease, and resumed that of the first one after a gap.
+	renewed, resumed time.Time
 }
+
+// catchUpTime is how long a controller that was frozen or cut off needs to receive the pods that it has missed, or to drop their watch.
+const catchUpTime = 10 * time.Second
 
 func (c *confirmations) add(uid types.UID) {
 	c.mu.Lock()
@@ -48,10 +54,18 @@ func (c *confirmations) add(uid types.UID) {
 }
 
 // StoreUnconfirmed names, among the annotations of the watchdog Lease, the Maintenances that this controller has yet to confirm.
-func (e *Executor) StoreUnconfirmed(annotations map[string]string) {
+func (e *Executor) StoreUnconfirmed(annotations map[string]string, now time.Time) {
 	c := &e.confirmations
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	if !c.renewed.IsZero() && now.Sub(c.renewed) >= unconfirmed.MaxAge {
+		c.resumed = now
+	}
+	c.renewed = now
+	if now.Sub(c.resumed) < catchUpTime {
+		unconfirmed.Set(annotations, []string{unconfirmed.All})
+		return
+	}
 	var names []string
 	switch {
 	case c.done:

@@ -56,7 +56,7 @@ export function drawHistory(history, view) {
     h('div', { class: 'toolbar bare' }, h('h2', {}, 'History'), periodChoice(view), h('span', { class: 'grow' }), nodeSearch()),
     h('dl', { class: 'figures' }, totalFigure(history),
       figure('Nodes out of service', count(history.affected), 'at some time in this period'),
-      figure('Failures', count(history.failures), `${count(history.offenders)} ${history.offenders === 1 ? 'node' : 'nodes'} with more than one`), reachFigure(history)),
+      figure('Failures', count(history.failures), `${count(history.offenders)} ${history.offenders === 1 ? 'node' : 'nodes'} with more than one; false alarms do not count`), reachFigure(history)),
     h('section', { id: 'days', class: 'card' },
       h('div', { class: 'toolbar' }, h('h2', {}, `${sentence(unit)} lost per day`), h('span', { class: 'muted grow' }, 'UTC'),
         Object.keys(causes).map(cause), h('button', { type: 'button', 'data-table': '', 'aria-pressed': String(Boolean(view.table)) }, 'Table')),
