@@ -41,19 +41,21 @@ func lostGPUWithClaim(c cluster) {
 	const reason = "XidRebootRequired"
 	faulty, spare := c.Nodes[0], c.Nodes[1]
 	boots := c.boots(faulty)
-	sound := c.startJobs("bystander", 1, corev1.RestartPolicyNever)[0]
+	sound := c.startJobs("bystander", 1, corev1.RestartPolicyNever)
 	pod := c.startJobs("train", 1, corev1.RestartPolicyNever)[0]
 	gpu := c.gpuOf(pod)
 
 	must.NoError(c.t, faulty.GPUs.Lose(c.t.Context(), gpu))
 	c.logAndAwait("the taint", c.Tainted(faulty.Name, gpuTaint, true))
 	c.finishJobs(c.awaitPods("train", spare, 1))
-	c.finishJobs(c.awaitPods("bystander", spare, 1))
+	c.logAndAwait("the repair to wait for the sound Job", c.describesEvent("job/"+jobOf(sound[0]), "PodAwaited", faulty.Name))
+	c.expect(c.undisturbed(sound))
+	c.assertBoots(faulty, boots)
+	c.finishJobs(sound)
 	c.logAndAwait("the repair", c.maintenanceIs(faulty, fettlev1alpha1.MaintenanceSucceeded), c.inService, c.offersAllGPUs)
 	c.assertBoots(faulty, boots+1)
 
 	c.expect(c.describesEvent("job/"+jobOf(pod), "PodHitByFault", pod.Name, faulty.Name))
-	c.expect(c.describesEvent("job/"+jobOf(sound), "PodEvicted", sound.Name, faulty.Name))
 	c.expect(c.recordsPod(reason, gpu, pod))
 	c.expect(c.recordsJob(reason, gpu, pod))
 }

@@ -78,7 +78,7 @@ func (c cluster) recordsPod(reason string, gpu realnodes.GPU, pod corev1.Pod) ch
 	}
 }
 
-// technicianReplacesGPU continues onlyCrashingPodLeaves. A second GPU breaks, so the repair no longer waits for the Jobs.
+// technicianReplacesGPU continues onlyCrashingPodLeaves. A second GPU breaks, which costs only its own Job.
 func technicianReplacesGPU(c cluster) {
 	ctx := c.t.Context()
 	faulty, spare := c.Nodes[0], c.Nodes[1]
@@ -86,7 +86,8 @@ func technicianReplacesGPU(c cluster) {
 	broken := c.gpuOf(pod)
 
 	must.NoError(c.t, faulty.GPUs.Destroy(ctx, broken))
-	c.finishJobs(c.awaitPods("sweep", spare, realnodes.GPUsPerNode))
+	c.finishJobs(c.awaitPods("sweep", spare, 2))
+	c.finishJobs(c.awaitPods("sweep", faulty, realnodes.GPUsPerNode-2))
 	c.logAndAwait("the quarantine", c.Says(faulty.Name, fettlev1alpha1.ConditionQuarantined, corev1.ConditionTrue, ""), c.TakesPods(faulty.Name, false))
 	c.assertBoots(faulty, 2)
 	c.run("kubectl label node " + faulty.Name + " rack=r12")
@@ -99,7 +100,7 @@ func technicianReplacesGPU(c cluster) {
 	}
 
 	quarantine := c.run(`kubectl get maintenances --output=jsonpath='{.items[?(@.status.phase=="Quarantined")].metadata.name}'`)
-	c.follow(technicianGuide, "3. Switch the node off", "NAME", quarantine, "48h", waitLimit.String())
+	c.follow(technicianGuide, "3. Switch the node off", "48h", waitLimit.String())
 	must.NoError(c.t, faulty.Machine.PowerOff(ctx))
 	c.logAndAwait("the node to become NotReady", c.notReady(faulty, corev1.ConditionUnknown))
 	c.expect(c.prints("kubectl fettle ticket "+faulty.Name, broken.Serial))
