@@ -178,7 +178,7 @@ var Conditions = []Condition{
 	{Type: ApplyPackage, Description: "packages are being applied", Reasons: singleReason(ApplyPackage, reasons.Info, "these packages are being applied or upgraded", "nothing")},
 	{Type: UninstallInProgress, Description: "packages are being uninstalled", Reasons: singleReason(UninstallInProgress, reasons.Info, "packages are being uninstalled on these nodes", "wait")},
 	{Type: UninstallFailed, Description: "an uninstall is failing", Reasons: reasons.Table{
-		{Name: UninstallPodFailing, Severity: reasons.Fatal, Description: "an uninstall is failing on these nodes", Action: "fix the cause, then [retry](../guides/rollouts.md#operations)"},
+		{Name: UninstallPodFailing, Severity: reasons.Fatal, Description: "an uninstall is failing on these nodes", Action: "fix the cause, then [retry](../guides/rollouts.md#failed-nodes)"},
 	}},
 	{Type: NodeStateMalformed, Description: "the node state that another controller recorded cannot be parsed", Reasons: reasons.Table{
 		{Name: ParseError, Severity: reasons.Fatal, Description: "the nodeState annotation of these nodes cannot be parsed; nothing is imported from it", Action: "fix or remove the annotation"},
