@@ -46,5 +46,6 @@ func TestRPMLifecycle(t *testing.T) {
 	f.expectRestarted(t, pid)
 
 	f.sh(t, "rpm --erase fettle-nodeagent; test ! -e /usr/bin/nodeagent; grep -q edited /etc/fettle/nodeagent.yaml.rpmsave; test -e /var/lib/fettle/sealing.key")
-	f.expectUnit(t, "inactive", "")
+	// The removal does not reload systemd, whose properties therefore still show the unit as enabled.
+	f.sh(t, `! systemctl is-active nodeagent && ! systemctl is-enabled nodeagent && test -z "$(find /etc/systemd -name nodeagent.service)"`)
 }
