@@ -219,7 +219,10 @@ func TestTicketsAreThoseOfTheCommand(t *testing.T) {
 	}
 	smallReplay(t, scenario{
 		nodes: 8, length: 5 * time.Hour, faults: []fault{on(0, lostGPU, time.Hour, never), on(1, outage, 3*time.Hour, never)},
-		operate: func(r *replay) { r.at(4*time.Hour, func() { compare(r) }) },
+		operate: func(r *replay) {
+			r.at(4*time.Hour-30*time.Second, func() { r.skipper.Wake() }) // the command needs the renewals of the controller's Lease
+			r.at(4*time.Hour, func() { compare(r) })
+		},
 	})
 }
 
