@@ -354,6 +354,7 @@ func TestRegularRunsContinueAfterWatchExits(t *testing.T) {
 		)
 		time.Sleep(10 * time.Minute)
 		r.stop()
+		synctest.Wait() // the scheduler does not wait for a watch, whose goroutine has written the log
 		if a, b := len(r.forCheck("panics")), len(r.forCheck("returns")); a < 20 || b < 20 {
 			t.Errorf("got %d and %d runs in 20 intervals, want at least 20 each", a, b)
 		}
