@@ -22,6 +22,7 @@ import (
 	"github.com/fettle-dev/fettle/test/await"
 	"github.com/fettle-dev/fettle/test/controlplane"
 	"github.com/fettle-dev/fettle/test/kubelet"
+	"github.com/fettle-dev/fettle/test/must"
 	"github.com/fettle-dev/fettle/test/port"
 	"github.com/fettle-dev/fettle/test/programs"
 	"github.com/fettle-dev/fettle/test/tier"
@@ -207,7 +208,8 @@ func TestUninstallNewNodeTainting(t *testing.T) {
 	})
 	t.Run("then remove the controller and the CRDs, after which new nodes are unaffected", func(t *testing.T) {
 		stop()
-		w.kubectl(t, "delete", "--ignore-not-found", "--filename=../../deploy/controller", "--filename=../../deploy/crds")
+		w.kubectl(t, "delete", "--ignore-not-found", "--filename=../../deploy/controller")
+		must.NoError(t, w.DeleteCRDs(t.Context(), "--filename=../../deploy/crds"))
 		n := w.registerNode(t, "free", "network")
 		if taintsOf(n) != "" || len(n.Annotations) > 0 {
 			t.Errorf("created with unexpected taints %s and annotations %v", taintsOf(n), n.Annotations)

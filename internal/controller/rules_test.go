@@ -19,6 +19,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/controller/readiness/conflict"
 	"github.com/fettle-dev/fettle/internal/controller/readiness/rulecheck"
 	"github.com/fettle-dev/fettle/test/await"
+	"github.com/fettle-dev/fettle/test/must"
 )
 
 type rule = readinessv1alpha1.NodeReadinessRule
@@ -157,7 +158,7 @@ spec:
   versions: [{name: v1, served: true, storage: true, schema: {openAPIV3Schema: {type: object}}}]
 `)
 	waitForWarning(t, "agent", readiness.ConditionAutoscalerUnaware, readiness.ReasonUnknownToAutoscalers)
-	w.kubectl(t, "delete", "crd", "nodepools.karpenter.sh")
+	must.NoError(t, w.DeleteCRDs(t.Context(), "crd/nodepools.karpenter.sh"))
 	waitForNoWarning(t, "agent", readiness.ConditionAutoscalerUnaware)
 	w.kubectl(t, "create", "configmap", "cluster-autoscaler-status", "--namespace=kube-system")
 	waitForWarning(t, "agent", readiness.ConditionAutoscalerUnaware, readiness.ReasonUnknownToClusterAutoscaler)

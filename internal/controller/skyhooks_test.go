@@ -19,6 +19,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/packages/stages"
 	"github.com/fettle-dev/fettle/test/await"
 	"github.com/fettle-dev/fettle/test/fleet"
+	"github.com/fettle-dev/fettle/test/must"
 )
 
 // operatorCRD stands in for the CRD of an early Skyhook operator, which has no status blocked.
@@ -139,7 +140,7 @@ func testSkyhooks(t *testing.T, w *fixture) {
 	})
 
 	t.Run("deleting the CRD keeps the NodeWrights and Fettle's CRDs can follow", func(t *testing.T) {
-		w.kubectl(t, "delete", "crd", "skyhooks.skyhook.nvidia.com")
+		must.NoError(t, w.DeleteCRDs(t.Context(), "crd/skyhooks.skyhook.nvidia.com"))
 		if err := w.ControlPlane.Apply(t.Context(), "../../deploy/skyhook"); err != nil {
 			t.Fatal(err)
 		}

@@ -3,6 +3,7 @@ package controlplane
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"os/exec"
 	"strings"
@@ -18,6 +19,8 @@ import (
 	"k8s.io/client-go/discovery"
 	"k8s.io/client-go/kubernetes"
 	"k8s.io/client-go/restmapper"
+
+	"github.com/fettle-dev/fettle/test/await"
 )
 
 // Kubectl runs the real kubectl as the admin and returns its standard output. The error includes its standard error. A
@@ -69,6 +72,21 @@ func (c *ControlPlane) AwaitCRD(ctx context.Context, name string) error {
 		return fmt.Errorf("wait for the CRD %s: %w", name, err)
 	}
 	return nil
+}
+
+// DeleteCRDs deletes the CRDs that the arguments of `kubectl delete` select, and waits until they are gone.
+//
+// The API server's first attempt to remove the objects can fail, for example while it sets up their storage. If its retry reads a stale
+// cache, it gives up until the CRD changes, or for five minutes. So each CRD that lingers gets a new annotation.
+func (c *ControlPlane) DeleteCRDs(ctx context.Context, selection ...string) error {
+	return await.Poll(ctx, "the CRDs to be deleted", func(ctx context.Context) error {
+		_, err := c.Kubectl(ctx, append([]string{"delete", "--ignore-not-found", "--timeout=15s"}, selection...)...)
+		if err == nil {
+			return nil
+		}
+		_, retry := c.Kubectl(ctx, append(append([]string{"annotate", "--overwrite"}, selection...), "retry="+time.Now().Format(time.RFC3339))...)
+		return errors.Join(err, retry)
+	})
 }
 
 // isDiscoverable reports whether discovery lists a CRD, which it does some time after that is Established.

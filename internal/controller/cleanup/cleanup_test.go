@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/fettle-dev/fettle/test/controlplane"
+	"github.com/fettle-dev/fettle/test/must"
 )
 
 // TestRecoversFromKubectlDelete deletes the manifests in the wrong order, which leaves the CRD stuck on a finalizer.
@@ -41,7 +42,7 @@ func TestRecoversFromKubectlDelete(t *testing.T) {
 	}
 
 	kubectl("delete", "--wait=false", "--ignore-not-found", "-f", deploy+"daemonset", "-f", deploy+"controller", "-f", deploy+"nodewright", "-f", deploy+"skyhook", "-f", deploy+"crds")
-	kubectl("wait", "--for=delete", "--timeout=4m", "crd/hosts.fettle.dev", "crd/hostworks.fettle.dev")
+	must.NoError(t, c.DeleteCRDs(ctx, "crd/hosts.fettle.dev", "crd/hostworks.fettle.dev"))
 	for _, wantNodes := range []int{1, 0} {
 		report, err := Run(ctx, c.Config(), options)
 		if err != nil {
@@ -50,7 +51,7 @@ func TestRecoversFromKubectlDelete(t *testing.T) {
 		if report.Nodes != wantNodes || !strings.Contains(report.String(), "kubectl uncordon gpu-17  # cordoned: NodeWright hello") {
 			t.Errorf("want %d changed nodes and the cordon listed:\n%s", wantNodes, report)
 		}
-		kubectl("wait", "--for=delete", "--timeout=4m", "crd/nodewrights.nodewright.nvidia.com", "crd/skyhooks.skyhook.nvidia.com")
+		must.NoError(t, c.DeleteCRDs(ctx, "crd/nodewrights.nodewright.nvidia.com", "crd/skyhooks.skyhook.nvidia.com"))
 	}
 	got := kubectl("get", "node", "gpu-17", "--output=jsonpath={.spec.unschedulable} {.spec.taints[*].key} {.status.conditions[*].type}")
 	if want := "true node.kubernetes.io/not-ready Ready"; got != want {

@@ -75,8 +75,7 @@ func TestErrorsOfClustersWithoutThisFettle(t *testing.T) {
 // failsWithoutTheRepairKinds checks that a missing kind is an error, so that no quarantine goes unnoticed.
 func failsWithoutTheRepairKinds(t *testing.T, c *cluster, crds string) {
 	t.Helper()
-	_, err := c.Kubectl(t.Context(), "delete", "crd", "hosts.fettle.dev")
-	must.NoError(t, err)
+	must.NoError(t, c.DeleteCRDs(t.Context(), "crd/hosts.fettle.dev"))
 	for _, kind := range []string{"hosts", "hostworks", "operations"} {
 		must.NoError(t, c.Apply(t.Context(), filepath.Join(crds, "fettle.dev_"+kind+".yaml")))
 	}
