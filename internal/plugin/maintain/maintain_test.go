@@ -171,6 +171,8 @@ func TestExitCodeOfAWait(t *testing.T) {
 		"reboot skipped":              {succeeded, true, parse("m", cancelled, `status: {reason: NodeQuarantined}`), 0, "a: Cancelled"},
 		"reboot deleted":              {succeeded, true, parse("m", `metadata: {uid: other}`), 2, "deleted"},
 		"hold drains":                 {onHold, true, parse("m", active), 3, "kubectl fettle why a"},
+		"on hold":                     {onHold, true, parse("m", active, `status: {phase: OnHold}`), 0, "kubectl fettle release a"},
+		"on hold with new pods":       {onHold, true, parse("m", active, `status: {phase: OnHold, conditions: [{type: SafeToSwitchOff, reason: PodsRemain}]}`), 3, "continues"},
 		"hold released by another":    {onHold, true, parse("m", active, released, `status: {phase: OnHold}`), 2, ""},
 		"release not processed":       {returned, true, parse("m", active, quarantined, released), 3, ""},
 		"release failed":              {returned, true, parse("m", active, quarantined, released, failedOnce, `status: {message: GPULost}`), 2, "stays in quarantine: GPULost"},

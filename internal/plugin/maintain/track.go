@@ -1,6 +1,7 @@
 package maintain
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -10,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -42,6 +44,8 @@ type goal struct {
 	check func(*fettlev1alpha1.Maintenance) outcome
 	// deleted is the outcome of a Maintenance that no longer exists.
 	deleted outcome
+	// isAboutPods is set if reaching it tells the user that no pods run on the node, which only an active controller keeps true.
+	isAboutPods bool
 }
 
 var (
@@ -52,7 +56,7 @@ var (
 		}
 		return reachedIf(gaveBack(m))
 	}}
-	onHold = goal{until: "the nodes are drained", deleted: missed, check: func(m *fettlev1alpha1.Maintenance) outcome {
+	onHold = goal{until: "the nodes are drained", deleted: missed, isAboutPods: true, check: func(m *fettlev1alpha1.Maintenance) outcome {
 		if m.Finished() || m.Spec.Released || m.Spec.Cancelled || m.DeletionTimestamp != nil {
 			return missed
 		}
@@ -205,26 +209,50 @@ func (t *tracker) refresh(ctx context.Context, g *goal) error {
 	if err != nil {
 		return err
 	}
-	current := make(map[types.UID]*fettlev1alpha1.Maintenance, len(all))
+	stored := all
+	if g.isAboutPods && slices.ContainsFunc(all, func(m fettlev1alpha1.Maintenance) bool { return maintenance.IsSafeToSwitchOff(&m) }) {
+		if all, err = t.doubtSafety(ctx, all); err != nil {
+			return err
+		}
+	}
+	index := make(map[types.UID]int, len(all))
 	for i := range all {
-		current[all[i].UID] = &all[i]
+		index[all[i].UID] = i
 	}
 	history := fleet.History(all)
 	for _, e := range open {
-		if current[e.UID] == nil {
+		i, exists := index[e.UID]
+		if !exists {
 			e.outcome = g.deleted
 			e.state = "deleted"
 			t.printf("%s: %s", e.Spec.NodeName, e.state)
 			continue
 		}
-		e.Maintenance = current[e.UID]
+		e.Maintenance = &all[i]
 		e.outcome = g.check(e.Maintenance)
+		if e.outcome == reached && maintenance.IsSafeToSwitchOff(&stored[i]) != maintenance.IsSafeToSwitchOff(e.Maintenance) {
+			e.outcome = pending
+		}
 		t.printProgress(e, history[e.Spec.NodeName])
 	}
 	return nil
 }
 
-// printProgress prints what has changed. The verification of a quarantined node has one state, so each of its messages is news.
+// doubtSafety returns a copy of the Maintenances in which only an active controller calls a node safe to switch off. For a role that
+// may not read the Leases, it returns them as stored, because the command would otherwise wait forever.
+func (t *tracker) doubtSafety(ctx context.Context, stored []fettlev1alpha1.Maintenance) ([]fettlev1alpha1.Maintenance, error) {
+	loader, err := t.s.Loader()
+	if err != nil {
+		return nil, err
+	}
+	o := fleet.Objects{Maintenances: stored, ControllerLeases: loader.LoadLeases(ctx)}
+	if !apierrors.IsForbidden(cmp.Or(o.LeaderError, o.WatchdogError)) {
+		o.DoubtSafety("")
+	}
+	return o.Maintenances, nil
+}
+
+// printProgress prints what has changed. A verification and a hold have one state each, so each of their messages is news.
 // history has the Maintenances of the entry's node.
 func (t *tracker) printProgress(e *entry, history []*fettlev1alpha1.Maintenance) {
 	m := fleet.SummarizeMaintenance(e.Maintenance)
@@ -232,7 +260,7 @@ func (t *tracker) printProgress(e *entry, history []*fettlev1alpha1.Maintenance)
 	if i := slices.IndexFunc(history, hasNode); i >= 0 && !m.Released.IsZero() {
 		m.Message = fmt.Sprintf("the quarantine %s has ended, but Maintenance %s still has the node", m.Name, history[i].Name)
 	}
-	changed := m.State() != e.state || m.Verifying && m.Detail() != e.detail
+	changed := m.State() != e.state || (m.Verifying || maintenance.IsOnHold(e.Maintenance)) && m.Detail() != e.detail
 	e.state = m.State()
 	e.detail = m.Detail()
 	if changed && (m.Phase != "" || e.outcome != pending) {

@@ -35,6 +35,8 @@ func TestSafeToSwitchOffNeedsCurrentEvidence(t *testing.T) {
 	c := exclusive(t)
 	must.NoError(t, c.Apply(t.Context(), "../../../deploy/plugin"))
 	node := c.addNodes(t, "power", fleet.Options{Nodes: 1}).Name(0)
+	hold := []string{"hold", c.addNodes(t, "held", fleet.Options{Nodes: 1}).Name(0), "--reason=cables", "--yes", "--wait"}
+	c.outputOf(t, hold...)
 	c.apply(t, `{apiVersion: fettle.dev/v1alpha1, kind: Maintenance, metadata: {name: power}, spec: {nodeName: `+node+`, reason: smoke, steps: [{quarantine: {}}]}}`)
 	technician := c.userWith(t, "fettle-technician")
 	run := func(args ...string) result { return finish(t, command(t, technician, args...)) }
@@ -66,6 +68,7 @@ func TestSafeToSwitchOffNeedsCurrentEvidence(t *testing.T) {
 	inOrder(t, run("ticket").Stdout, node, "unknown")
 	inOrder(t, run("repairs", "list").Stdout, "SAFE TO SWITCH OFF", node, "unknown")
 	expectCode(t, run("ticket", "-l", poolLabel+"=power", "--wait", "--timeout=1ms"), session.ExitTimeout, cause)
+	expectCode(t, run(append(hold, "--timeout=1ms")...), session.ExitTimeout, cause)
 	p.AwaitText(".power.unknown", cause)
 	contains(t, printed(), "Not known to be safe", cause)
 
@@ -78,6 +81,7 @@ func TestSafeToSwitchOffNeedsCurrentEvidence(t *testing.T) {
 	must.NoError(t, c.Client.Delete(t.Context(), job, client.GracePeriodSeconds(0)))
 	expectCode(t, run(wait...), 0, "Safe to switch off:  yes")
 	p.AwaitCount(".power.yes", 1)
+	expectCode(t, run(hold...), 0, "drained")
 }
 
 // The simulated tests of package ui check how soon the page changes. This one logs it.
