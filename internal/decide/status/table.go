@@ -93,7 +93,7 @@ var Conditions = []Condition{
 	{Type: Ready, Description: "every selected node is complete, or skipped because it is quarantined", Event: "State", Reasons: reasons.Table{
 		{Name: NodesConverged, Severity: reasons.Info, Description: "every selected node is complete", Action: "nothing"},
 		{Name: Progressing, Severity: reasons.Degraded, Description: "work is in progress on nodes", Action: "wait; `status.nodeStatus` lists the nodes"},
-		{Name: Erroring, Severity: reasons.Fatal, Description: "a node has failed, and no other node is in progress", Action: "see the condition `NodesFailed` and [failed nodes](../guides/rollouts.md#failed-nodes)"},
+		{Name: Erroring, Severity: reasons.Fatal, Description: "a node has failed, and no other node is in progress", Action: "see the condition `NodesFailed` and [failed nodes](../guides/undo-rollouts.md#failed-nodes)"},
 		{Name: Blocked, Severity: reasons.Degraded, Description: "the remaining nodes need an operator", Action: "see the other conditions"},
 		{Name: Waiting, Severity: reasons.Degraded, Description: "the remaining nodes are queued; the message names the NodeWrights that come first", Action: "wait, or see the condition `PolicyHolds`"},
 		{Name: Paused, Severity: reasons.Degraded, Description: "the pause annotation is `true`", Action: "remove the annotation to resume"},
@@ -104,11 +104,11 @@ var Conditions = []Condition{
 		{Name: ForeignSchema, Severity: reasons.Fatal, Description: "the cluster's CRD for this kind is not Fettle's; no work runs", Action: "apply Fettle's CRD as the message describes"},
 	}},
 	{Type: Halted, Description: "the rollout, or one of its compartments, starts no further nodes", Event: Halted, Reasons: reasons.Table{
-		{Name: NodesHarmed, Severity: reasons.Fatal, Description: "this version has harmed three of 50 consecutive nodes; the message names them", Action: "roll back, or fix the cause and [resume the rollout](../guides/rollouts.md#halted-rollouts)"},
-		{Name: BatchesFailed, Severity: reasons.Fatal, Description: "the number of consecutive failed batches reached `failureThreshold`; the message lists the compartment, its failed nodes and their reasons", Action: "fix the nodes or the package, then [reset the batches](../guides/rollouts.md#halted-rollouts)"},
+		{Name: NodesHarmed, Severity: reasons.Fatal, Description: "this version has harmed three of 50 consecutive nodes; the message names them", Action: "roll back, or fix the cause and [resume the rollout](../guides/undo-rollouts.md#halted-rollouts)"},
+		{Name: BatchesFailed, Severity: reasons.Fatal, Description: "the number of consecutive failed batches reached `failureThreshold`; the message lists the compartment, its failed nodes and their reasons", Action: "fix the nodes or the package, then [reset the batches](../guides/undo-rollouts.md#halted-rollouts)"},
 	}},
 	{Type: NodesFailed, Description: "work has failed on nodes", Reasons: singleReason(NodesFailed, reasons.Fatal,
-		"the message lists the first nodes, each with its error and the last output of the failed step", "fix the cause, then [retry](../guides/rollouts.md#failed-nodes)")},
+		"the message lists the first nodes, each with its error and the last output of the failed step", "fix the cause, then [retry](../guides/undo-rollouts.md#failed-nodes)")},
 	{Type: AgentsSilent, Description: "agents of selected nodes have stopped reporting", Event: AgentsSilent, Reasons: singleReason(planner.AgentSilent, reasons.Unknown,
 		"the status of these nodes is from their last report", "check the agents; see [silent agents](../operations/agent-liveness.md)")},
 	{Type: HealthGatePending, Description: "nodes have finished their work and have not passed the health gate", Reasons: singleReason(planner.AwaitsHealth, reasons.Info,
@@ -178,7 +178,7 @@ var Conditions = []Condition{
 	{Type: ApplyPackage, Description: "packages are being applied", Reasons: singleReason(ApplyPackage, reasons.Info, "these packages are being applied or upgraded", "nothing")},
 	{Type: UninstallInProgress, Description: "packages are being uninstalled", Reasons: singleReason(UninstallInProgress, reasons.Info, "packages are being uninstalled on these nodes", "wait")},
 	{Type: UninstallFailed, Description: "an uninstall is failing", Reasons: reasons.Table{
-		{Name: UninstallPodFailing, Severity: reasons.Fatal, Description: "an uninstall is failing on these nodes", Action: "fix the cause, then [retry](../guides/rollouts.md#failed-nodes)"},
+		{Name: UninstallPodFailing, Severity: reasons.Fatal, Description: "an uninstall is failing on these nodes", Action: "fix the cause, then [retry](../guides/undo-rollouts.md#failed-nodes)"},
 	}},
 	{Type: NodeStateMalformed, Description: "the node state that another controller recorded cannot be parsed", Reasons: reasons.Table{
 		{Name: ParseError, Severity: reasons.Fatal, Description: "the nodeState annotation of these nodes cannot be parsed; nothing is imported from it", Action: "fix or remove the annotation"},
