@@ -72,7 +72,9 @@ func readSensor(bmc transport, r record) (Sensor, error) {
 	r.Unavailable = err != nil || reading.ReadingUnavailable || reading.SensorScanningDisabled
 	switch {
 	case !r.Unavailable:
-		r.States = reading.OptionalData1
+		if states := reading.State.Bytes(); len(states) > 0 {
+			r.States = states[0]
+		}
 	case errors.Is(err, types.CodeRequestedDataNotPresent):
 		err = nil
 	case isRejection(err): // a broken sensor and a silent BMC have the same codes
