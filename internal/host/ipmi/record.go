@@ -74,7 +74,7 @@ func parseRecord(data []byte) []record {
 	return expandShared(first, parsed.Compact)
 }
 
-// definedStates does not use the masks of types.SDR, whose bytes are swapped.
+// definedStates returns the states that a sensor can report, as a mask. types.SDR has only a field for each bit.
 func definedStates(data []byte) uint8 {
 	if types.EventReadingType(data[atReadingType]) != types.EventReadingTypeThreshold {
 		return data[atReadingMask] | data[atAssertionMask]
