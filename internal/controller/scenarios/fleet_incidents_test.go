@@ -6,6 +6,7 @@ import (
 	"time"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
 	"github.com/fettle-dev/fettle/test/must"
 	"github.com/fettle-dev/fettle/test/tier"
 )
@@ -64,6 +65,18 @@ func TestFleetStopsAnIncidentsRebootsWhenTheFaultReturns(t *testing.T) {
 		g.after(5 * time.Minute)
 		g.endJobs(1, 2)
 		g.after(2*time.Hour, g.rebooted().are(0), g.hasBooted(0, 1), g.closed().are(0, 1, 2), g.tickets().are(0, 1, 2))
+	})
+}
+
+func TestFleetRemembersTheFailedTrialOfAnIgnoredNode(t *testing.T) {
+	t.Parallel()
+	tier.Integration(t)
+	fleetSetup{gpuNodes: 16}.run(t, func(g *gpuFleet) {
+		g.startJobs(1, 2)
+		g.fail(lostGPU, 0, 1, 2)
+		g.after(time.Hour, g.rebooted().are(0), g.evicted().none())
+		g.label(g.Name(0), nodewrightv1alpha1.IgnoreLabel, "true")
+		g.after(time.Hour, g.rebooted().are(0), g.evicted().none(), g.closed().are(0, 1, 2))
 	})
 }
 

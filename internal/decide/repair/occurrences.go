@@ -73,18 +73,23 @@ type ruleOnNode struct {
 	node string
 }
 
-// addOccurrences indexes the faults of a node that an urgent rule matches or repairs. A step hides a fault or changes its form, so a
-// repair that has acted counts with the faults that it found.
-func (e *evaluation) addOccurrences(n *Node, rule int, faults []faults.Match) {
-	var repair *fettlev1alpha1.Maintenance
+// withRepair returns the open repair of a rule on a node, or nil, and the faults that count for that rule. A step hides a fault or
+// changes its form, so a repair that has acted counts with the faults that it found.
+func (e *evaluation) withRepair(n *Node, rule int, matches []faults.Match) (repair *fettlev1alpha1.Maintenance, _ []faults.Match) {
 	for _, m := range e.History[n.Node.Name] {
 		if isOpen(m) && e.isRepairOf(m, e.rule(rule)) {
 			repair = m
 		}
 	}
-	if repair != nil && (len(faults) == 0 || maintenance.Acted(repair)) {
-		faults = maintenance.FaultsFound(repair)
+	if repair != nil && (len(matches) == 0 || maintenance.Acted(repair)) {
+		return repair, maintenance.FaultsFound(repair)
 	}
+	return repair, matches
+}
+
+// addOccurrences indexes the faults of a node that an urgent rule matches or repairs.
+func (e *evaluation) addOccurrences(n *Node, rule int, faults []faults.Match) {
+	repair, faults := e.withRepair(n, rule, faults)
 	for i := range faults {
 		o := e.addOccurrence(n, rule, &faults[i])
 		o.repair = cmp.Or(repair, o.repair)
@@ -106,15 +111,19 @@ func (e *evaluation) addOccurrence(n *Node, rule int, fault *faults.Match) *occu
 	return known[len(known)-1]
 }
 
-// addBystander indexes the faults that urgent rules would match if the policy selected the node.
+// addBystander indexes the faults that urgent rules would match if the policy selected the node. A repair from the time when it did
+// stays the trial of its incident, or another node would lose its jobs to the same step.
 func (e *evaluation) addBystander(n *Node) {
 	if n.InRollout {
 		return
 	}
 	for i := range e.policy.Spec.Rules {
 		if rule := e.rule(i); !isPlanned(rule) {
-			for _, fault := range n.Matches(rule.When) {
-				e.addOccurrence(n, i, &fault).bystander = true
+			repair, matches := e.withRepair(n, i, n.Matches(rule.When))
+			for _, fault := range matches {
+				o := e.addOccurrence(n, i, &fault)
+				o.bystander = true
+				o.repair = cmp.Or(repair, o.repair)
 			}
 		}
 	}

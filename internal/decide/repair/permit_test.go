@@ -25,6 +25,11 @@ func TestPermitInAnIncident(t *testing.T) {
 	always := func(a allowance) map[string]allowance {
 		return map[string]allowance{"a transient fault": a, "a fault until a reboot": a, "both faults": a}
 	}
+	notCured := map[string]allowance{
+		"a transient fault":      {keepsJobs: shared, keepsPods: shared, endsWithReboot: true, skipsSteps: true},
+		"a fault until a reboot": {keepsJobs: shared, keepsPods: shared, endsWithReboot: true},
+		"both faults":            {keepsJobs: shared, keepsPods: shared, endsWithReboot: true, stop: shared},
+	}
 	// Host 0 is the trial, and want is for host 1.
 	for name, tc := range map[string]struct {
 		prepare func(*world)
@@ -34,11 +39,15 @@ func TestPermitInAnIncident(t *testing.T) {
 		"another node is being tried":           {func(w *world) { w.act(0) }, always(allowance{stop: shared, keepsJobs: shared, keepsPods: shared})},
 		"the node itself is being tried":        {func(w *world) { w.act(1) }, always(allowance{})},
 		"cured":                                 {func(w *world) { w.cure(0) }, always(allowance{})},
-		"not cured": {func(w *world) { w.failToCure(0) }, map[string]allowance{
-			"a transient fault":      {keepsJobs: shared, keepsPods: shared, endsWithReboot: true, skipsSteps: true},
-			"a fault until a reboot": {keepsJobs: shared, keepsPods: shared, endsWithReboot: true},
-			"both faults":            {keepsJobs: shared, keepsPods: shared, endsWithReboot: true, stop: shared},
-		}},
+		"not cured":                             {func(w *world) { w.failToCure(0) }, notCured},
+		"not cured, and the trial is no longer selected": {func(w *world) {
+			w.failToCure(0)
+			w.deselect(0, 1)
+		}, notCured},
+		"the node that is being tried is no longer selected": {func(w *world) {
+			w.act(0)
+			w.deselect(0, 1)
+		}, always(allowance{stop: shared, keepsJobs: shared, keepsPods: shared})},
 		"not cured, but a user has resumed the repair": {func(w *world) {
 			w.failToCure(0)
 			w.repairOf(1).Annotations[fettlev1alpha1.ResumedAnnotation] = "true"

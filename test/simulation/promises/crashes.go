@@ -30,12 +30,21 @@ func (s *state) crashFaults(pod *corev1.Pod, margin time.Duration) []string {
 	})
 }
 
-// mayEvictCrashed reports whether a pod may leave its faulty GPU without a drain.
+// mayEvictCrashed reports whether a pod may leave its faulty GPU without a drain, because it has crashed there.
 func (h *history) mayEvictCrashed(pod *corev1.Pod) bool {
-	node := pod.Spec.NodeName
 	hasCrashed := func(s *state) bool { return slices.ContainsFunc(s.crashFaults(pod, detectionTime+lag), h.isRare) }
+	return h.possibly(hasCrashed) && h.mayEvictWithoutDrain(pod.Spec.NodeName)
+}
+
+// mayEvictFromBrokenGPU reports whether a pod may leave without a drain, because its GPU is broken.
+func (h *history) mayEvictFromBrokenGPU(pod *corev1.Pod) bool {
+	node := pod.Spec.NodeName
+	return pod.Annotations[OnFaultyGPU] == "true" && slices.ContainsFunc(h.brokenFaults(node), h.isRare) && h.mayEvictWithoutDrain(node)
+}
+
+func (h *history) mayEvictWithoutDrain(node string) bool {
 	permitted := func(s *state) bool { return s.policyActsOn(node) && !s.fleetPaused() }
-	return h.possibly(hasCrashed) && h.possibly(isClosed(node)) && h.possibly(permitted) && !h.isMostlyClosed()
+	return h.possibly(isClosed(node)) && h.possibly(permitted) && !h.isMostlyClosed()
 }
 
 // policyActsOn reports whether a RepairPolicy selects a node, and is neither paused nor in a dry run.

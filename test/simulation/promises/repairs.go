@@ -80,9 +80,9 @@ func (l *repairLog) update(h *history, m *fettlev1alpha1.Maintenance) {
 	l.byName[m.Name] = r
 }
 
-// isFailedRepair is false for a repair that has only timed out in its drain, and continues later.
+// isFailedRepair is false for a repair that has only timed out in its drain, and continues later, and for a relapse, which runs no step.
 func isFailedRepair(m *fettlev1alpha1.Maintenance) bool {
-	return m.Spec.Repair != nil && m.Quarantines() && !m.Spec.Released && m.Status.Reason != "DrainTimedOut"
+	return m.Spec.Repair != nil && m.Quarantines() && !m.Spec.Released && m.Status.Reason != "DrainTimedOut" && m.Status.Reason != "Relapse"
 }
 
 // count counts the matching repairs of the policy of some work, except that work.

@@ -35,7 +35,7 @@ func (handover) observe(h *history, e event, fail failFunc) {
 			forWork := s.hasWork(node, func(w work) bool { return w.disruptive && (!finishesJobs(w.fault) || !isJob(pod)) })
 			return forWork || mayRun && s.drainsQuarantine(pod, len(h.brokenFaults(node)) > 0)
 		}
-		if !h.possibly(mayEvict) && !h.mayEvictCrashed(pod) {
+		if !h.possibly(mayEvict) && !h.mayEvictCrashed(pod) && !h.mayEvictFromBrokenGPU(pod) {
 			fail(node, "pod %s was evicted although nothing may drain the node", pod.Name)
 		}
 	}
