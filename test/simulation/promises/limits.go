@@ -70,7 +70,7 @@ func exceedsPerNode(h *history, w work) bool {
 	earlier := h.repairs.count(w, func(r repair) bool {
 		remembered := r.started.After(h.repairs.reset[w.node]) && time.Since(r.started) < limit.Within.Duration
 		cured := r.urgent && r.acted && r.phase == fettlev1alpha1.MaintenanceSucceeded
-		return r.node == w.node && remembered && cured && r.ended.Before(began)
+		return r.node == w.node && remembered && cured && r.ended.Before(began) && !h.mayBeTrail(r.fault)
 	})
 	return earlier >= int(*limit.Count)
 }
@@ -78,13 +78,12 @@ func exceedsPerNode(h *history, w work) bool {
 // mayBeTrail reports whether an incident of a fault has reached more than its first nodes. Its repairs then count against no node.
 func (h *history) mayBeTrail(fault string) bool {
 	nodes := sets.New[string]()
-	isShared := false
-	for name, r := range h.repairs.byName {
-		if r.fault == fault {
-			nodes.Insert(r.node)
-			isShared = isShared || h.repairs.shared.Has(name)
+	for _, o := range h.onsets {
+		if o.fault == fault {
+			nodes.Insert(o.node)
 		}
 	}
+	isShared := slices.ContainsFunc(h.repairs.shared.UnsortedList(), func(name string) bool { return h.repairs.byName[name].fault == fault })
 	return isShared && len(nodes) > minShared
 }
 
