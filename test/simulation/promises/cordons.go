@@ -21,7 +21,11 @@ func (cordons) observe(h *history, e event, fail failFunc) {
 			fail(e.node, "the ignored node was cordoned again")
 		}
 	case admitted:
-		if e.whenIdle && h.surely(func(s *state) bool { return !s.machines[e.node].Has(Dead) && s.waitsForPods(e.work) }) && !h.continues(e.work) {
+		isBusy := func(s *state) bool {
+			passesStuckPods := isRepair(e.work) && !anyOf(s.pods, isLiveJobOn(e.node))
+			return !s.machines[e.node].Has(Dead) && s.waitsForPods(e.work) && !passesStuckPods
+		}
+		if e.whenIdle && h.surely(isBusy) && !h.continues(e.work) {
 			fail(e.node, "%s was admitted although the node is not idle", e.Source)
 		}
 	case Tick:
