@@ -68,16 +68,29 @@ func TestFleetStopsAnIncidentsRebootsWhenTheFaultReturns(t *testing.T) {
 	})
 }
 
-func TestFleetRemembersTheFailedTrialOfAnIgnoredNode(t *testing.T) {
+func TestFleetRemembersTheFailedTrialOfANodeThatLeaves(t *testing.T) {
 	t.Parallel()
 	tier.Integration(t)
-	fleetSetup{gpuNodes: 16}.run(t, func(g *gpuFleet) {
-		g.startJobs(1, 2)
-		g.fail(lostGPU, 0, 1, 2)
-		g.after(time.Hour, g.rebooted().are(0), g.evicted().none())
-		g.label(g.Name(0), nodewrightv1alpha1.IgnoreLabel, "true")
-		g.after(time.Hour, g.rebooted().are(0), g.evicted().none(), g.closed().are(0, 1, 2))
-	})
+	deleteWith := func(finalizers string) func(*gpuFleet) {
+		return func(g *gpuFleet) {
+			node := g.f.node(g.t, g.Name(0))
+			g.f.patch(g.t, node, `{"metadata":{"finalizers":`+finalizers+`}}`)
+			must.NoError(g.t, g.Client.Delete(g.t.Context(), node))
+		}
+	}
+	for name, leave := range map[string]func(*gpuFleet){
+		"ignored":       func(g *gpuFleet) { g.label(g.Name(0), nodewrightv1alpha1.IgnoreLabel, "true") },
+		"being deleted": deleteWith(`["example.com/termination"]`),
+		"deleted":       deleteWith("null"),
+	} {
+		fleetSetup{gpuNodes: 16}.runAs(t, name, func(g *gpuFleet) {
+			g.startJobs(1, 2)
+			g.fail(lostGPU, 0, 1, 2)
+			g.after(time.Hour, g.rebooted().are(0), g.evicted().none())
+			leave(g)
+			g.after(time.Hour, g.hasBooted(1, 0), g.hasBooted(2, 0), g.evicted().none(), g.closed().include(1, 2))
+		})
+	}
 }
 
 func TestFleetReturnsAllNodesWhenTheirSwitchWorksAgain(t *testing.T) {

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"slices"
 
+	"k8s.io/apimachinery/pkg/util/sets"
+
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/decide/faults"
 	"github.com/fettle-dev/fettle/internal/decide/maintenance"
@@ -15,12 +17,16 @@ func (e *evaluation) match() (faulty []faultyNode) {
 	readsConditions := slices.ContainsFunc(e.policy.Spec.Rules, func(r fettlev1alpha1.RepairRule) bool {
 		return slices.ContainsFunc(r.When, func(m fettlev1alpha1.FaultMatch) bool { return m.Condition != "" })
 	})
+	e.withOpenWork = sets.New[string]()
 	for i := range e.Nodes {
 		n := &e.Nodes[i]
 		if n.Node.DeletionTimestamp != nil {
 			continue
 		}
 		e.countInPool(n)
+		if slices.ContainsFunc(e.History[n.Node.Name], isOpen) {
+			e.withOpenWork.Insert(n.Node.Name)
+		}
 		if n.Node.Annotations[taints.TaintedForAnnotation] != "" {
 			e.tainted = append(e.tainted, n)
 		}
@@ -29,7 +35,7 @@ func (e *evaluation) match() (faulty []faultyNode) {
 			continue
 		}
 		e.Status.Nodes++
-		mayMatch := readsConditions || len(n.Checks) > 0 || slices.ContainsFunc(e.History[n.Node.Name], isOpen)
+		mayMatch := readsConditions || len(n.Checks) > 0 || e.withOpenWork.Has(n.Node.Name)
 		if !mayMatch {
 			continue
 		}

@@ -129,10 +129,11 @@ func (e *evaluation) addBystander(n *Node) {
 	}
 }
 
-// addEndedOccurrences adds the earlier repairs of the faults that some node has now, and sorts all by their beginning.
+// addEndedOccurrences adds the earlier repairs of the faults that some node has now, and sorts all by their beginning. A fault also
+// ends with the deletion of its node, although its repair can still be open.
 func (e *evaluation) addEndedOccurrences() {
 	for _, m := range e.owned {
-		if isOpen(m) || !maintenance.IsUrgent(m) {
+		if isOpen(m) && e.withOpenWork.Has(m.Spec.NodeName) || !maintenance.IsUrgent(m) {
 			continue
 		}
 		for _, fault := range maintenance.FaultsFound(m) {

@@ -4,6 +4,8 @@ import (
 	"testing"
 	"time"
 
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/decide/planner"
 )
@@ -43,6 +45,10 @@ func TestPermitInAnIncident(t *testing.T) {
 		"not cured, and the trial is no longer selected": {func(w *world) {
 			w.failToCure(0)
 			w.deselect(0, 1)
+		}, notCured},
+		"not cured, and the trial is being deleted": {func(w *world) {
+			w.failToCure(0)
+			w.hosts[0].node.DeletionTimestamp = new(metav1.NewTime(w.now))
 		}, notCured},
 		"the node that is being tried is no longer selected": {func(w *world) {
 			w.act(0)

@@ -113,11 +113,6 @@ func (s *state) runsJob(node string) bool {
 
 func isJob(p *corev1.Pod) bool { return p.OwnerReferences[0].Kind == "Job" }
 
-// isLiveJobOn matches the jobs of a node that are not terminating.
-func isLiveJobOn(node string) func(*corev1.Pod) bool {
-	return func(p *corev1.Pod) bool { return p.Spec.NodeName == node && isJob(p) && p.DeletionTimestamp == nil }
-}
-
 func (s *state) inQuarantine(node string) bool {
 	return anyOf(s.maintenances, func(m *fettlev1alpha1.Maintenance) bool { return m.Spec.NodeName == node && m.Quarantines() })
 }

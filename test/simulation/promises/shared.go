@@ -4,6 +4,8 @@ import (
 	"slices"
 	"time"
 
+	corev1 "k8s.io/api/core/v1"
+
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 )
 
@@ -59,7 +61,8 @@ func awaitsTrial(h *history, w work) bool {
 		quarantined := h.now().maintenances[r.Maintenance] != nil && h.now().maintenances[r.Maintenance].Quarantines()
 		return r.fault == w.fault && !r.ended.IsZero() && !quarantined
 	})
-	mayReboot := (w.fault == GPULost || w.fault == RowRemapPending) && h.possibly(func(s *state) bool { return !anyOf(s.pods, isLiveJobOn(w.node)) })
+	isLiveJob := func(p *corev1.Pod) bool { return p.Spec.NodeName == w.node && isJob(p) && p.DeletionTimestamp == nil }
+	mayReboot := (w.fault == GPULost || w.fault == RowRemapPending) && h.possibly(func(s *state) bool { return !anyOf(s.pods, isLiveJob) })
 	tried := anyOf(h.now().maintenances, func(m *fettlev1alpha1.Maintenance) bool {
 		return repairedFault(m) == w.fault && m.Spec.NodeName != w.node && isMember(m.Spec.NodeName) && (m.Active() || isFailedRepair(m) && !mayReboot)
 	})
