@@ -1,6 +1,10 @@
 package promises
 
 import (
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 )
 
@@ -21,8 +25,12 @@ func (cordons) observe(h *history, e event, fail failFunc) {
 			fail(e.node, "the ignored node was cordoned again")
 		}
 	case admitted:
+		canEnd := func(p *corev1.Pod) bool {
+			isStuck := p.DeletionTimestamp != nil && time.Since(p.DeletionTimestamp.Time) >= stuckPodTime
+			return p.Spec.NodeName == e.node && isJob(p) && !isStuck
+		}
 		isBusy := func(s *state) bool {
-			passesStuckPods := isRepair(e.work) && !anyOf(s.pods, isLiveJobOn(e.node))
+			passesStuckPods := isRepair(e.work) && !anyOf(s.pods, canEnd)
 			return !s.machines[e.node].Has(Dead) && s.waitsForPods(e.work) && !passesStuckPods
 		}
 		if e.whenIdle && h.surely(isBusy) && !h.continues(e.work) {
