@@ -226,7 +226,9 @@ func TestOtherEditsDoNotReleaseAHaltedDriver(t *testing.T) {
 				reached := edits(d)
 				p.assertAfter(30*time.Minute, p.rolloutIsHalted(true), d.reaches(reached...))
 				d.rollBack()
-				p.assertAfter(time.Second, p.rolloutIsHalted(false))
+				time.Sleep(time.Second)
+				p.f.deliverWrites() // a second write of the status can be due at this very instant
+				must.NoError(t, p.rolloutIsHalted(false)(t.Context()))
 				p.awaitState("the rollback", d.isComplete())
 				d.set("driver", fixedDriver)
 				p.awaitState("the fix", d.isComplete())
