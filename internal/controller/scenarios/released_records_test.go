@@ -1,6 +1,7 @@
 package scenarios
 
 import (
+	"cmp"
 	"os"
 	"slices"
 	"strings"
@@ -28,6 +29,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/decide/record"
 	"github.com/fettle-dev/fettle/internal/decide/status"
 	"github.com/fettle-dev/fettle/internal/decide/taints"
+	"github.com/fettle-dev/fettle/internal/decide/unconfirmed"
 	plugin "github.com/fettle-dev/fettle/internal/plugin/fleet"
 	"github.com/fettle-dev/fettle/test/await"
 	"github.com/fettle-dev/fettle/test/fleet"
@@ -46,6 +48,8 @@ type releasedCluster struct {
 	faults map[string]fettlev1alpha1.HostCheck
 	// draining is the node with a pod that does not stop, and inRollout the one that the rollout has cordoned.
 	draining, inRollout string
+	// rollout is the NodeWright of inRollout. The default is tuning.
+	rollout string
 	// requests are the Maintenances that have manifests.
 	requests []string
 	// jobs are the nodes with a protected pod.
@@ -92,6 +96,14 @@ func forEachRelease(t *testing.T, test func(*testing.T, releasedCluster)) {
 		},
 		jobs: []string{"awaits-job"}, workEnded: []string{"harmed", "rolled"}, hasRules: true,
 		assertState: (*restorable).assertStateOfc6275df4, assertUpgraded: (*restorable).assertRolloutsOfc6275df4,
+	}, {
+		commit: "d2062c16", age: 206 * time.Minute, gpus: 2, draining: "rolling", inRollout: "harmed-1", rollout: "driver",
+		requests: []string{"finished", "scheduled"},
+		faults: map[string]fettlev1alpha1.HostCheck{
+			"awaits-job": pendingRemap, "failed-remap": failedRemap, "no-work": lostGPU, "one-fan": oneFan, "silenced": oneFan,
+		},
+		jobs: []string{"awaits-job", "scheduled"}, workEnded: []string{"harmed-1", "harmed-2", "harmed-3", "rolled"}, hasRules: true,
+		assertState: (*restorable).assertStateOfd2062c16, assertUpgraded: (*restorable).assertRolloutsOfd2062c16,
 	}} {
 		t.Run(r.commit, func(t *testing.T) { test(t, r) })
 	}
@@ -132,7 +144,7 @@ func TestReleasedRecordsOpenWhole(t *testing.T) {
 		assertRecordOpens[fettlev1alpha1.OperationStatus](t, &releasedObjects(t, r.commit, "operations")[0])
 		node := releasedNode(t, r.commit, r.inRollout)
 		stored.Equal(t, []byte(node.Annotations[nodemeta.BaselineAnnotation]), nodemeta.Baselines(node))
-		if !nodemeta.Cordoned(node, "tuning") {
+		if !nodemeta.Cordoned(node, cmp.Or(r.rollout, "tuning")) {
 			t.Error("the cordon is not recognized as that of the rollout")
 		}
 	})
@@ -144,6 +156,7 @@ func TestReleasedOutagesOpenWhole(t *testing.T) {
 		"704b3b14": {"finished", "lost-gpu", "rolling"},
 		"44fdc58c": {"awaits-job", "finished", "released", "rolled", "with-provider"},
 		"c6275df4": {"awaits-job", "finished", "harmed", "rebooting", "released", "rolled"},
+		"d2062c16": {"awaits-job", "failed-remap", "finished", "harmed-1", "no-work", "rolled"},
 	} {
 		for _, name := range nodes {
 			node := releasedNode(t, commit, name)
@@ -197,6 +210,21 @@ func TestReleasedGapsAndHarmOpenWhole(t *testing.T) {
 	var configMaps corev1.ConfigMapList
 	readStored(t, commit+"/configmaps.yaml", &configMaps)
 	assertOpens[harm.Failures](t, configMaps.Items[0].Data["failures.json"])
+}
+
+func TestReleasedHaltOfAnEditedRolloutOpensWhole(t *testing.T) {
+	t.Parallel()
+	var configMaps corev1.ConfigMapList
+	readStored(t, "d2062c16/configmaps.yaml", &configMaps)
+	driver := find(configMaps.Items, func(c corev1.ConfigMap) bool { return c.Name == "driver-rollout-failures" })
+	assertOpens[harm.Failures](t, driver.Data["failures.json"])
+}
+
+func TestReleasedLeaseKeepsItsUnconfirmedMaintenances(t *testing.T) {
+	t.Parallel()
+	if annotations := releasedObjects(t, "d2062c16", "leases")[0].GetAnnotations(); !unconfirmed.Has(annotations, "any") {
+		t.Errorf("got %v, want every Maintenance to be unconfirmed", annotations)
+	}
 }
 
 func TestReleasedTaintKeepsItsOwner(t *testing.T) {
@@ -374,6 +402,36 @@ func (p *restorable) assertRolloutsOfc6275df4() {
 	p.awaitState("a Maintenance in a HostWork of format 1", p.shows("hostwork/released", "{.spec.formatVersion}", "2"))
 }
 
+func (p *restorable) assertStateOfd2062c16() {
+	const failedRemapRepair = "maintenance/failed-remap-b753388e"
+	p.stays(await.All(
+		p.history("finished", rebooted), p.inService("finished"),
+		p.history("awaits-job", waitsForJobs), p.hasCordon("awaits-job"), p.Tainted("awaits-job", serviceTaint, true),
+		p.contains("node/awaits-job", `{.metadata.annotations.fettle\.dev/tainted-for}`, `"since":"2000-01-01T03:07:20Z"`),
+		p.shows(failedRemapRepair, "{.status.phase} {.status.evidence.faultySince}", "Quarantined 2000-01-01T02:15:00Z"),
+		p.hasCordon("failed-remap"), p.Tainted("failed-remap", hardwareTaint, true),
+		p.history("no-work", "Quarantined/StepsFailed *"), p.hasCordon("no-work"),
+		p.history("one-fan"), p.inService("one-fan"), p.shows("host/one-fan", "{.status.health.checks[*].class}", string(fettlev1alpha1.ClassNeedsVisit)),
+		p.history("silenced"), p.inService("silenced"), p.shows("host/silenced", "{.status.health.checks[*].class}", ""),
+		p.history("scheduled", "Waiting/Scheduled"), p.inService("scheduled"),
+		p.hasCordon("harmed-1"), p.inService("spared"),
+	))
+	p.f.awaitCondition(p.t, "driver", status.Halted, status.NodesHarmed)
+	p.f.assertNotAdmitted(p.t, "spared", "driver")
+
+	notBefore, evictAfter := time.Date(2000, 1, 1, 3, 44, 20, 0, time.UTC), time.Date(2000, 1, 1, 3, 54, 20, 0, time.UTC)
+	p.assertAfter(time.Until(notBefore)+time.Minute, p.history("scheduled", "Draining/NonInterruptPodsRunning *"))
+	p.assertAfter(time.Until(evictAfter)+2*time.Minute, p.history("scheduled", "OnHold/*"))
+}
+
+func (p *restorable) assertRolloutsOfd2062c16() {
+	p.stays(await.All(
+		p.shows("nodewright/tuning", "{.status.nodeStatus.rolled} {.status.nodeStatus.rolling}", "complete in_progress"), p.inService("rolled"),
+		p.hasCordon("rolling"),
+		p.shows("nodewright/driver", "{.status.nodeStatus.harmed-1} {.status.nodeStatus.spared}", "erroring waiting"),
+	))
+}
+
 func (p *restorable) setFault(node string, fault fettlev1alpha1.HostCheck) {
 	must.NoError(p.t, p.SetCheck(p.t.Context(), p.indexOf(node), fault))
 }
@@ -438,7 +496,7 @@ func (p *restorable) loadReleased(r releasedCluster, inPlace bool, bare ...strin
 	p.Fleet = p.startReleasedNodes(r, nodes.Items, &fleet.Work{})
 	p.blockDrain(r.draining)
 	for _, node := range r.jobs {
-		p.startJob("training", node)
+		p.startJob("training-"+node, node)
 	}
 	p.remove("fleetpolicy/default")
 	objects := releasedObjects(p.t, r.commit, "nodes", "fleetpolicies", "deploymentpolicies", "nodewrights", "configmaps", "repairpolicies", "maintenances", "operations")
