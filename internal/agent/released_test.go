@@ -36,6 +36,7 @@ var upgradeTimes = map[string]time.Time{
 	"704b3b14": time.Date(2027, 1, 1, 14, 5, 0, 0, time.UTC),
 	"44fdc58c": time.Date(2027, 1, 3, 14, 50, 0, 0, time.UTC),
 	"c6275df4": time.Date(2027, 1, 5, 22, 10, 0, 0, time.UTC),
+	"d2062c16": time.Date(2027, 1, 9, 18, 0, 0, 0, time.UTC),
 }
 
 // upgradedEngine returns an engine with the default checks that has restored the state of a commit.
@@ -71,7 +72,7 @@ func reportsReleasedFaults(t *testing.T, commit string) {
 }
 
 func TestRecordOfAReleaseContinues(t *testing.T) {
-	for _, commit := range []string{"44fdc58c", "c6275df4"} {
+	for _, commit := range []string{"44fdc58c", "c6275df4", "d2062c16"} {
 		t.Run(commit, func(t *testing.T) { recordContinues(t, commit) })
 	}
 }
@@ -112,7 +113,13 @@ func TestSilenceOfAReleaseAppliesAfterAReboot(t *testing.T) {
 }
 
 func TestSilenceOfAReleaseKeepsItsCodeAndSerial(t *testing.T) {
-	const commit, address = "c6275df4", "0000:10:00.0"
+	for _, commit := range []string{"c6275df4", "d2062c16"} {
+		t.Run(commit, func(t *testing.T) { silenceKeepsItsCodeAndSerial(t, commit) })
+	}
+}
+
+func silenceKeepsItsCodeAndSerial(t *testing.T, commit string) {
+	const address = "0000:10:00.0"
 	for name, tc := range map[string]struct {
 		code, serial string
 		silenced     bool
@@ -137,7 +144,7 @@ func TestSilenceOfAReleaseKeepsItsCodeAndSerial(t *testing.T) {
 }
 
 func TestStateOfAReleaseBelongsToItsHost(t *testing.T) {
-	for _, commit := range []string{"44fdc58c", "c6275df4"} {
+	for _, commit := range []string{"44fdc58c", "c6275df4", "d2062c16"} {
 		env := upgradedEnv(t, commit)
 		if _, owner := statedir.IsCopied(stored.AgentState(t, commit), statedir.Owner{}); owner != statedir.ReadOwner(env.Host) {
 			t.Errorf("%s: got the owner %+v, want %+v", commit, owner, statedir.ReadOwner(env.Host))
@@ -262,5 +269,39 @@ func TestFaultThatAReleaseHasSilencedStaysEnded(t *testing.T) {
 	}
 	if faults := engine.Report().Faults; slices.ContainsFunc(faults, counts) {
 		t.Errorf("%s is back in %+v", f.Describe(), faults)
+	}
+}
+
+func TestFaultOfAReleaseKeepsItsOnsetAndPods(t *testing.T) {
+	faults := upgradedEngine(t, "d2062c16", stored.BootID).Report().Faults
+	withReason := func(reason string) fettlev1alpha1.HostFault {
+		i := slices.IndexFunc(faults, func(f fettlev1alpha1.HostFault) bool { return f.Reason == reason })
+		if i < 0 {
+			t.Fatalf("%s is not in %+v", reason, faults)
+		}
+		return faults[i]
+	}
+	pending, failed := withReason(gpu.RowRemapPending), withReason(gpu.RowRemapFailed)
+	if !failed.Onset().Time.Equal(pending.Start.Time) {
+		t.Errorf("got the onset %v, want %v", failed.Onset(), pending.Start)
+	}
+	if failed.PodList != fettlev1alpha1.PodsComplete || !slices.Equal(failed.Pods, []string{"team/2"}) {
+		t.Errorf("got %+v, want team/2 as the only pod", failed)
+	}
+}
+
+func TestRememberedFaultOfAReleaseCountsAfterItsSilence(t *testing.T) {
+	const commit = "d2062c16"
+	engine := upgradedEngine(t, commit, "next")
+	counts := func(f fettlev1alpha1.HostFault) bool { return f.Part == "0000:10:00.0" && f.IsOpen() && !f.Silenced }
+	emptyLog := health.Result{Verdict: health.OK, Reason: health.ReasonOK}
+	engine.Observe("gpu-xid", emptyLog, upgradeTimes[commit])
+	if faults := engine.Report().Faults; slices.ContainsFunc(faults, counts) {
+		t.Errorf("the fault counts during its silence: %+v", faults)
+	}
+	engine.SetSilences(nil, upgradeTimes[commit])
+	engine.Observe("gpu-xid", emptyLog, upgradeTimes[commit])
+	if faults := engine.Report().Faults; !slices.ContainsFunc(faults, counts) {
+		t.Errorf("the fault does not count after its silence: %+v", faults)
 	}
 }

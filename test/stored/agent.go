@@ -14,7 +14,7 @@ const BootID = "7d0c1f0e-52a1-4c57-9a43-0b6f3a1d8e21"
 
 // ForEachGPUServer runs a subtest for each commit whose AgentState is that of a GPU server.
 func ForEachGPUServer(t *testing.T, test func(t *testing.T, commit string)) {
-	for _, commit := range []string{"704b3b14", "44fdc58c", "c6275df4"} {
+	for _, commit := range []string{"704b3b14", "44fdc58c", "c6275df4", "d2062c16"} {
 		t.Run(commit, func(t *testing.T) { test(t, commit) })
 	}
 }
@@ -31,6 +31,11 @@ func ForEachGPUServer(t *testing.T, test func(t *testing.T, commit string)) {
 // The host of c6275df4 has the parts and faults of 704b3b14. Its disk nvme1n1 under /var/lib/containerd has vanished, and so has
 // the card of eth0 in bond0. Xid 54 of GPU 0000:10:00.0 is silenced by its code and its serial number, and 0000:13:00.0 has logged
 // Xid 119. A DRA driver has run.
+//
+// The host of d2062c16 has the parts and faults of 704b3b14, and its previous boot ended in a crash. Its failed fan and power supply
+// are redundant. The row remap of 0000:12:00.0 was pending before it failed. Xid 54 of GPU 0000:10:00.0 is silenced by its code and
+// its serial number. GPU N has the pod team/N, and the array md0 is one pod's volume. Both members of bond0, eth0 and eth1, have
+// worked. flanneld has run below the thin plugin of Multus.
 func AgentState(t testing.TB, commit string) string {
 	t.Helper()
 	root, err := programs.RepoRoot()

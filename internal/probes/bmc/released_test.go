@@ -30,3 +30,14 @@ func TestFailuresOfAReleaseOutlastAPowerCycle(t *testing.T) {
 		})
 	}
 }
+
+func TestRedundantFailuresOfAReleaseOutlastAPowerCycle(t *testing.T) {
+	file := stored.AgentState(t, "d2062c16") + "/baselines.json"
+	s := newServer(t, fan("FAN1", 0), unavailable(fan("FAN2", 0)), fan("FAN3", 0), fan("FAN4", 0),
+		supply("PSU1 Status", 0x01), unavailable(supply("PSU2 Status", 0)))
+	s.file = file
+	s.startAgent("next")
+	expect(t, s, FanRedundancyLost, "FAN2")
+	s.sensors[1] = fan("FAN2", 0)
+	expect(t, s, PowerRedundancyLost, "PSU2 Status")
+}

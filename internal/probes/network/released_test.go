@@ -25,3 +25,15 @@ func TestLostCardOfAReleaseStaysKnown(t *testing.T) {
 		t.Errorf("got %+v, want %s for eth0", r, BondDegraded)
 	}
 }
+
+func TestBondMemberOfAReleaseIsMissedAfterAReboot(t *testing.T) {
+	file := stored.AgentState(t, "d2062c16") + "/baselines.json"
+	stored.DecodeState(t, file, &bondMembers{}, "seen", membersBaseline)
+	store := baselines.Open(file, "next", slog.New(slog.DiscardHandler))
+	defer store.Close()
+	links := []link{lo(), wired(9, "bond0", withKind("bond")), wired(3, "eth1", memberOf(9))}
+	r := InterfacesOptions{}.evaluate(links, []string{"bond0"}, loadMembers(store))
+	if r.Reason != BondDegraded || r.Subjects != "eth0" || r.NoVisit {
+		t.Errorf("got %+v, want %s and a visit for eth0", r, BondDegraded)
+	}
+}
