@@ -3,7 +3,7 @@ name: fettle
 description: Node health checks, readiness taints and host package rollouts
 type: application
 # make generate takes the version from internal/version/next.txt. make dist sets both versions to that of the build.
-version: 0.7.0-dev
+version: 0.8.0-dev
 appVersion: dev
 home: https://github.com/fettle-dev/fettle
 sources:
