@@ -11,12 +11,13 @@ import (
 const (
 	release050 = "44fdc58c"
 	release060 = "c6275df4"
+	release070 = "d2062c16"
 
 	resetThenReuse = "--reset-then-reuse-values"
 )
 
 // supportedReleases are those from which the chart upgrades in one step.
-var supportedReleases = map[string]string{"0.5.0": release050, "0.6.0": release060}
+var supportedReleases = map[string]string{"0.5.0": release050, "0.6.0": release060, "0.7.0": release070}
 
 func (c *cluster) installRelease(t *testing.T, commit string, flags ...string) {
 	t.Helper()
@@ -74,7 +75,9 @@ func TestUpgradeOfGPUFleetNeedsNoEdit(t *testing.T) {
 
 				c.applyCRDsOf(t, c.helm.ChartAt(t, commit)) // the current ones lack fields that the rollback restores
 				c.runHelm(t, "rollback", "fettle", "--no-hooks")
-				c.expect(t, bothPolicies, "{..spec.disruption.soundNodesOnly} {..spec.urgencyByClass}", "true true")
+				if hasSwitches := commit == release050 || commit == release060; hasSwitches {
+					c.expect(t, bothPolicies, "{..spec.disruption.soundNodesOnly} {..spec.urgencyByClass}", "true true")
+				}
 				c.upgradeWithCRDs(t, c.forcing(fleetValues)...) // this file lacks hardwareService
 				c.expectGPUFleet(t)
 				c.expectFieldsOfObjects(t, "metadata.uid", uids)

@@ -27,7 +27,7 @@ const (
 	cniFault     = "CNIConfigInvalid"
 )
 
-// TestLiveUpgrade upgrades a cluster of 0.6.0 in two halves. During each, a stage of a rollout runs and a repair is open. Between them,
+// TestLiveUpgrade upgrades a cluster of 0.7.0 in two halves. During each, a stage of a rollout runs and a repair is open. Between them,
 // with mixed versions, work finishes and further work starts. The shipped policy has a further node in quarantine, and a silence keeps
 // another faulty node open. In a cluster, helm upgrade replaces the controller and the agents at once, so either can be first.
 func TestLiveUpgrade(t *testing.T) {
@@ -35,7 +35,7 @@ func TestLiveUpgrade(t *testing.T) {
 	t.Parallel()
 	for _, order := range []upgradeOrder{controllerFirst, agentsFirst} {
 		t.Run(order.name, func(t *testing.T) {
-			u, q := newUpgradeWithQuarantine(t, release060, "up-g")
+			u, q := newUpgradeWithQuarantine(t, release070, "up-g")
 			silenced := u.silence(u.spares[1])
 			untouched := await.All(q.untouched, u.keepsSilence(silenced.name))
 			u.across(order.first, await.All(u.startWork(), untouched))

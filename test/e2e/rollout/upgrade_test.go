@@ -24,7 +24,7 @@ import (
 
 const (
 	release050 = "44fdc58c"
-	release060 = "c6275df4"
+	release070 = "d2062c16"
 	// bootLog gets a line at every boot.
 	bootLog     = "/var/lib/boots"
 	bootLogUnit = "[Service]\nType=oneshot\nExecStart=/bin/sh -c 'echo boot >> " + bootLog + "'\n[Install]\nWantedBy=multi-user.target\n"
