@@ -401,6 +401,20 @@ spec:
                           description: name is the name of the Maintenance.
                           maxLength: 253
                           type: string
+                        testGPUs:
+                          description: testGPUs is a load test of the GPUs.
+                          properties:
+                            duration:
+                              description: duration is how long the GPUs are under
+                                load. The default is 1m.
+                              maxLength: 32
+                              type: string
+                              x-kubernetes-validations:
+                              - message: duration must be from 1s to 4h; write a duration
+                                  such as 30s or 10m
+                                rule: duration(self) >= duration('1s') && duration(self)
+                                  <= duration('4h')
+                          type: object
                       required:
                       - name
                       type: object
@@ -1055,6 +1069,160 @@ spec:
                       maxItems: 64
                       type: array
                       x-kubernetes-list-type: atomic
+                    gpuTest:
+                      description: gpuTest is the result of maintenance.testGPUs,
+                        once the test has ended.
+                      properties:
+                        gpus:
+                          description: gpus has the result of each GPU. It is empty
+                            if the test could not start.
+                          items:
+                            description: TestedGPU is the result of a load test for
+                              one GPU.
+                            properties:
+                              address:
+                                description: address is the PCI address.
+                                maxLength: 32
+                                type: string
+                              figures:
+                                description: figures are what the test has measured.
+                                properties:
+                                  fp32GFLOPS:
+                                    description: fp32GFLOPS is the speed of 32-bit
+                                      floating-point arithmetic.
+                                    format: int32
+                                    maximum: 2147483647
+                                    minimum: -2147483648
+                                    type: integer
+                                  fp64GFLOPS:
+                                    description: fp64GFLOPS is the speed of 64-bit
+                                      floating-point arithmetic.
+                                    format: int32
+                                    maximum: 2147483647
+                                    minimum: -2147483648
+                                    type: integer
+                                  fromHostMBps:
+                                    description: fromHostMBps is the speed of copies
+                                      from the host in MB/s.
+                                    format: int32
+                                    maximum: 2147483647
+                                    minimum: -2147483648
+                                    type: integer
+                                  integerGOPS:
+                                    description: integerGOPS is the speed of 32-bit
+                                      integer arithmetic, in billions of operations
+                                      per second.
+                                    format: int32
+                                    maximum: 2147483647
+                                    minimum: -2147483648
+                                    type: integer
+                                  memoryBusGBps:
+                                    description: memoryBusGBps is the limit of that
+                                      speed, from the memory's clock and the width
+                                      of its bus.
+                                    format: int32
+                                    maximum: 2147483647
+                                    minimum: -2147483648
+                                    type: integer
+                                  memoryGBps:
+                                    description: memoryGBps is the speed of the memory
+                                      in GB/s, reads and writes together.
+                                    format: int32
+                                    maximum: 2147483647
+                                    minimum: -2147483648
+                                    type: integer
+                                  memoryMiB:
+                                    description: memoryMiB is the amount of memory
+                                      that was tested.
+                                    format: int32
+                                    maximum: 2147483647
+                                    minimum: -2147483648
+                                    type: integer
+                                  tensorGFLOPS:
+                                    description: tensorGFLOPS is the speed of the
+                                      tensor cores with 16-bit floats.
+                                    format: int32
+                                    maximum: 2147483647
+                                    minimum: -2147483648
+                                    type: integer
+                                  toHostMBps:
+                                    description: toHostMBps is the speed of copies
+                                      to the host in MB/s.
+                                    format: int32
+                                    maximum: 2147483647
+                                    minimum: -2147483648
+                                    type: integer
+                                  toPeerMBps:
+                                    description: toPeerMBps is the speed of copies
+                                      to the slowest peer in MB/s.
+                                    format: int32
+                                    maximum: 2147483647
+                                    minimum: -2147483648
+                                    type: integer
+                                  watts:
+                                    description: watts is the highest power that was
+                                      read during the test.
+                                    format: int32
+                                    maximum: 2147483647
+                                    minimum: -2147483648
+                                    type: integer
+                                  wattsLimit:
+                                    description: wattsLimit is the GPU's power limit.
+                                    format: int32
+                                    maximum: 2147483647
+                                    minimum: -2147483648
+                                    type: integer
+                                type: object
+                              message:
+                                description: message explains the reason, or why the
+                                  GPU was not tested.
+                                maxLength: 200
+                                type: string
+                              reason:
+                                description: |-
+                                  reason is the reason of the fault of a GPU that has failed. A GPU that has passed has the reason GPUUnlikeOthers if a comparison
+                                  with other GPUs found a difference.
+                                maxLength: 64
+                                type: string
+                              result:
+                                description: result is Passed, Failed or NotTested.
+                                enum:
+                                - Passed
+                                - Failed
+                                - NotTested
+                                type: string
+                            required:
+                            - address
+                            - result
+                            type: object
+                          maxItems: 32
+                          type: array
+                          x-kubernetes-list-type: atomic
+                        message:
+                          description: message counts the GPUs, and names those that
+                            have not passed.
+                          maxLength: 512
+                          type: string
+                        result:
+                          description: result is Failed if any GPU has failed, Passed
+                            if all have passed, and otherwise NotTested.
+                          enum:
+                          - Passed
+                          - Failed
+                          - NotTested
+                          type: string
+                        time:
+                          description: time is when the test ended.
+                          format: date-time
+                          maxItems: 0
+                          minItems: 1
+                          pattern: ^([1-8][0-9]{3}-[0-9]{2}-[0-9]{2}T([01][0-9]|2[0-3]):[0-5][0-9]:[0-5][0-9](\.[0-9]{1,9})?(Z|[+-]([01][0-9]|2[0-3]):[0-5][0-9])|9[0-9]{3}-[0-9]{2}-[0-9]{2}T([01][0-9]|2[0-3]):[0-5][0-9]:[0-5][0-9](\.[0-9]{1,9})?Z)$
+                          type: string
+                      required:
+                      - message
+                      - result
+                      - time
+                      type: object
                     interrupt:
                       description: interrupt is the running, failed or most recent
                         interrupt.

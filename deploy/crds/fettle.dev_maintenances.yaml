@@ -47,7 +47,7 @@ spec:
       openAPIV3Schema:
         description: |-
           Maintenance is one episode of work on one node, such as a reboot or a repair. A person, another controller or a RepairPolicy
-          creates it. One Maintenance is active per node, except that a requested reboot can run during a hold. Finished ones
+          creates it. One Maintenance is active per node, except that a requested reboot or GPU test can run during a hold. Finished ones
           are the node's history.
         properties:
           apiVersion:
@@ -621,10 +621,26 @@ spec:
                       - image
                       - version
                       type: object
+                    testGPUs:
+                      description: |-
+                        testGPUs drains the node and tests its GPUs under load. A node whose GPU fails is quarantined, and is tested again when it is
+                        released. A node that cannot be tested is not drained.
+                      properties:
+                        duration:
+                          description: duration is how long the GPUs are under load.
+                            The default is 1m.
+                          maxLength: 32
+                          type: string
+                          x-kubernetes-validations:
+                          - message: duration must be from 1s to 4h; write a duration
+                              such as 30s or 10m
+                            rule: duration(self) >= duration('1s') && duration(self)
+                              <= duration('4h')
+                      type: object
                     timeout:
                       description: |-
                         timeout limits the action, without the drain and the verification. The default is 5m for restartUnits, 1h for runPackage,
-                        30m for reboot, external and replace, and 504h (three weeks) for provider.
+                        30m for reboot, external and replace, 504h (three weeks) for provider, and twice the duration plus 15m for testGPUs.
                       maxLength: 32
                       type: string
                       x-kubernetes-validations:
@@ -635,11 +651,11 @@ spec:
                   type: object
                   x-kubernetes-validations:
                   - message: 'a step must have exactly one of restartUnits, runPackage,
-                      reboot, external, replace, provider, hold and quarantine; write
-                      reboot: {} for a step without settings'
+                      reboot, testGPUs, external, replace, provider, hold and quarantine;
+                      write reboot: {} for a step without settings'
                     rule: '[has(self.restartUnits), has(self.runPackage), has(self.reboot),
-                      has(self.external), has(self.replace), has(self.provider), has(self.hold),
-                      has(self.quarantine)].exists_one(set, set)'
+                      has(self.testGPUs), has(self.external), has(self.replace), has(self.provider),
+                      has(self.hold), has(self.quarantine)].exists_one(set, set)'
                   - message: hold and quarantine last until they are released and
                       cannot have a timeout
                     rule: '!has(self.timeout) || !has(self.hold) && !has(self.quarantine)'
@@ -651,6 +667,10 @@ spec:
                 minItems: 1
                 type: array
                 x-kubernetes-list-type: atomic
+                x-kubernetes-validations:
+                - message: testGPUs must be the only step; to test after other steps,
+                    use verify.testGPUs
+                  rule: size(self) == 1 || !self.exists(s, has(s.testGPUs))
               urgency:
                 default: Planned
                 description: urgency is Planned, which obeys the windows and freezes
@@ -665,8 +685,8 @@ spec:
                 properties:
                   package:
                     description: package is an active test, such as a burn-in. It
-                      runs on the drained node once the checks pass, for up to one
-                      hour.
+                      runs on the drained node once the checks and testGPUs pass,
+                      for up to one hour.
                     properties:
                       configMap:
                         additionalProperties:
@@ -841,6 +861,22 @@ spec:
                         as 30s or 10m
                       rule: duration(self) >= duration('0s') && duration(self) <=
                         duration('24h')
+                  testGPUs:
+                    description: |-
+                      testGPUs tests the GPUs under load once the checks pass, if the node is cordoned. It evicts no pod, and leaves out the GPUs that
+                      pods still have. A node that is not tested returns to service all the same.
+                    properties:
+                      duration:
+                        description: duration is how long the GPUs are under load.
+                          The default is 1m.
+                        maxLength: 32
+                        type: string
+                        x-kubernetes-validations:
+                        - message: duration must be from 1s to 4h; write a duration
+                            such as 30s or 10m
+                          rule: duration(self) >= duration('1s') && duration(self)
+                            <= duration('4h')
+                    type: object
                   timeout:
                     description: timeout is how long the node may take to become healthy
                       before the step fails.
@@ -1159,8 +1195,8 @@ spec:
                   description: Attempt is one run of a step.
                   properties:
                     action:
-                      description: action is the action of the step, or verifyPackage
-                        for the active test after it.
+                      description: action is the action of the step, or verifyGPUs
+                        or verifyPackage for an active test after it.
                       type: string
                     actionTime:
                       description: actionTime is when the action was requested.
@@ -1216,8 +1252,8 @@ spec:
                       pattern: ^([1-8][0-9]{3}-[0-9]{2}-[0-9]{2}T([01][0-9]|2[0-3]):[0-5][0-9]:[0-5][0-9](\.[0-9]{1,9})?(Z|[+-]([01][0-9]|2[0-3]):[0-5][0-9])|9[0-9]{3}-[0-9]{2}-[0-9]{2}T([01][0-9]|2[0-3]):[0-5][0-9]:[0-5][0-9](\.[0-9]{1,9})?Z)$
                       type: string
                     result:
-                      description: result is Succeeded, Failed, TimedOut, NotVerified
-                        or Stopped. It is empty until the attempt ends.
+                      description: result is Succeeded, Failed, TimedOut, NotVerified,
+                        NotTested or Stopped. It is empty until the attempt ends.
                       maxLength: 32
                       type: string
                     startTime:
@@ -1247,7 +1283,7 @@ spec:
                   - startTime
                   - step
                   type: object
-                maxItems: 16
+                maxItems: 24
                 type: array
                 x-kubernetes-list-type: atomic
               bootID:
@@ -1820,6 +1856,158 @@ spec:
                 maximum: 2147483647
                 minimum: -2147483648
                 type: integer
+              gpuTest:
+                description: gpuTest is the result of the latest load test of this
+                  Maintenance. A restore loses the results of the single GPUs.
+                properties:
+                  gpus:
+                    description: gpus has the result of each GPU. It is empty if the
+                      test could not start.
+                    items:
+                      description: TestedGPU is the result of a load test for one
+                        GPU.
+                      properties:
+                        address:
+                          description: address is the PCI address.
+                          maxLength: 32
+                          type: string
+                        figures:
+                          description: figures are what the test has measured.
+                          properties:
+                            fp32GFLOPS:
+                              description: fp32GFLOPS is the speed of 32-bit floating-point
+                                arithmetic.
+                              format: int32
+                              maximum: 2147483647
+                              minimum: -2147483648
+                              type: integer
+                            fp64GFLOPS:
+                              description: fp64GFLOPS is the speed of 64-bit floating-point
+                                arithmetic.
+                              format: int32
+                              maximum: 2147483647
+                              minimum: -2147483648
+                              type: integer
+                            fromHostMBps:
+                              description: fromHostMBps is the speed of copies from
+                                the host in MB/s.
+                              format: int32
+                              maximum: 2147483647
+                              minimum: -2147483648
+                              type: integer
+                            integerGOPS:
+                              description: integerGOPS is the speed of 32-bit integer
+                                arithmetic, in billions of operations per second.
+                              format: int32
+                              maximum: 2147483647
+                              minimum: -2147483648
+                              type: integer
+                            memoryBusGBps:
+                              description: memoryBusGBps is the limit of that speed,
+                                from the memory's clock and the width of its bus.
+                              format: int32
+                              maximum: 2147483647
+                              minimum: -2147483648
+                              type: integer
+                            memoryGBps:
+                              description: memoryGBps is the speed of the memory in
+                                GB/s, reads and writes together.
+                              format: int32
+                              maximum: 2147483647
+                              minimum: -2147483648
+                              type: integer
+                            memoryMiB:
+                              description: memoryMiB is the amount of memory that
+                                was tested.
+                              format: int32
+                              maximum: 2147483647
+                              minimum: -2147483648
+                              type: integer
+                            tensorGFLOPS:
+                              description: tensorGFLOPS is the speed of the tensor
+                                cores with 16-bit floats.
+                              format: int32
+                              maximum: 2147483647
+                              minimum: -2147483648
+                              type: integer
+                            toHostMBps:
+                              description: toHostMBps is the speed of copies to the
+                                host in MB/s.
+                              format: int32
+                              maximum: 2147483647
+                              minimum: -2147483648
+                              type: integer
+                            toPeerMBps:
+                              description: toPeerMBps is the speed of copies to the
+                                slowest peer in MB/s.
+                              format: int32
+                              maximum: 2147483647
+                              minimum: -2147483648
+                              type: integer
+                            watts:
+                              description: watts is the highest power that was read
+                                during the test.
+                              format: int32
+                              maximum: 2147483647
+                              minimum: -2147483648
+                              type: integer
+                            wattsLimit:
+                              description: wattsLimit is the GPU's power limit.
+                              format: int32
+                              maximum: 2147483647
+                              minimum: -2147483648
+                              type: integer
+                          type: object
+                        message:
+                          description: message explains the reason, or why the GPU
+                            was not tested.
+                          maxLength: 200
+                          type: string
+                        reason:
+                          description: |-
+                            reason is the reason of the fault of a GPU that has failed. A GPU that has passed has the reason GPUUnlikeOthers if a comparison
+                            with other GPUs found a difference.
+                          maxLength: 64
+                          type: string
+                        result:
+                          description: result is Passed, Failed or NotTested.
+                          enum:
+                          - Passed
+                          - Failed
+                          - NotTested
+                          type: string
+                      required:
+                      - address
+                      - result
+                      type: object
+                    maxItems: 32
+                    type: array
+                    x-kubernetes-list-type: atomic
+                  message:
+                    description: message counts the GPUs, and names those that have
+                      not passed.
+                    maxLength: 512
+                    type: string
+                  result:
+                    description: result is Failed if any GPU has failed, Passed if
+                      all have passed, and otherwise NotTested.
+                    enum:
+                    - Passed
+                    - Failed
+                    - NotTested
+                    type: string
+                  time:
+                    description: time is when the test ended.
+                    format: date-time
+                    maxItems: 0
+                    minItems: 1
+                    pattern: ^([1-8][0-9]{3}-[0-9]{2}-[0-9]{2}T([01][0-9]|2[0-3]):[0-5][0-9]:[0-5][0-9](\.[0-9]{1,9})?(Z|[+-]([01][0-9]|2[0-3]):[0-5][0-9])|9[0-9]{3}-[0-9]{2}-[0-9]{2}T([01][0-9]|2[0-3]):[0-5][0-9]:[0-5][0-9](\.[0-9]{1,9})?Z)$
+                    type: string
+                required:
+                - message
+                - result
+                - time
+                type: object
               handoverTime:
                 description: handoverTime is when the quarantined node was first safe
                   to switch off. No repair starts on it from then until its release.
@@ -1867,12 +2055,12 @@ spec:
                 type: string
               recheck:
                 description: |-
-                  recheck is the latest attempt to verify the node during its quarantine. Its action is verify, and then verifyPackage if
-                  there is an active test. The node stays quarantined until it has passed.
+                  recheck is the latest attempt to verify the node during its quarantine. Its action is verify, and then verifyGPUs and
+                  verifyPackage for the active tests. The node stays quarantined until it has passed.
                 properties:
                   action:
-                    description: action is the action of the step, or verifyPackage
-                      for the active test after it.
+                    description: action is the action of the step, or verifyGPUs or
+                      verifyPackage for an active test after it.
                     type: string
                   actionTime:
                     description: actionTime is when the action was requested.
@@ -1928,8 +2116,8 @@ spec:
                     pattern: ^([1-8][0-9]{3}-[0-9]{2}-[0-9]{2}T([01][0-9]|2[0-3]):[0-5][0-9]:[0-5][0-9](\.[0-9]{1,9})?(Z|[+-]([01][0-9]|2[0-3]):[0-5][0-9])|9[0-9]{3}-[0-9]{2}-[0-9]{2}T([01][0-9]|2[0-3]):[0-5][0-9]:[0-5][0-9](\.[0-9]{1,9})?Z)$
                     type: string
                   result:
-                    description: result is Succeeded, Failed, TimedOut, NotVerified
-                      or Stopped. It is empty until the attempt ends.
+                    description: result is Succeeded, Failed, TimedOut, NotVerified,
+                      NotTested or Stopped. It is empty until the attempt ends.
                     maxLength: 32
                     type: string
                   startTime:

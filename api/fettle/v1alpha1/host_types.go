@@ -100,6 +100,10 @@ type HostStatus struct {
 	// +optional
 	Workloads []FaultWorkload `json:"workloads,omitempty"`
 
+	// gpuTest describes the load test. It is absent if the host has no NVIDIA GPU, or if its agent is older than 0.8.0.
+	// +optional
+	GPUTest *HostGPUTest `json:"gpuTest,omitempty"`
+
 	// draDriver is the running driver that offers the node's GPUs through dynamic resource allocation, such as gpu.nvidia.com.
 	// +kubebuilder:validation:MaxLength=63
 	// +optional

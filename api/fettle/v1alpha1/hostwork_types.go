@@ -26,6 +26,9 @@ const (
 	ReasonUnknownPlanFormat = "UnknownPlanFormat"
 )
 
+// ReasonTestingGPUs is the reason of an entry of a HostWork while its load test runs.
+const ReasonTestingGPUs = "TestingGPUs"
+
 // HostWork has the plan and the progress of the work on one host. The controller creates it when a node has work, with the name
 // of the Node, which owns it.
 //
@@ -121,7 +124,7 @@ type PlannedWork struct {
 	Hold string `json:"hold,omitempty"`
 }
 
-// PlannedMaintenance is a step of a Maintenance. With neither an interrupt nor packages, the agent only runs its checks again.
+// PlannedMaintenance is a step of a Maintenance. Without an interrupt, a test or packages, the agent only runs its checks again.
 type PlannedMaintenance struct {
 	// name is the name of the Maintenance.
 	// +kubebuilder:validation:MaxLength=253
@@ -130,6 +133,10 @@ type PlannedMaintenance struct {
 	// interrupt is a reboot or a restart of services that belongs to no package.
 	// +optional
 	Interrupt *nodewrightv1alpha1.Interrupt `json:"interrupt,omitempty"`
+
+	// testGPUs is a load test of the GPUs.
+	// +optional
+	TestGPUs *GPUTest `json:"testGPUs,omitempty"`
 
 	// config has the configuration files of the entry's only package.
 	// +kubebuilder:validation:MaxProperties=32
@@ -439,6 +446,10 @@ type WorkProgress struct {
 	// interrupt is the running, failed or most recent interrupt.
 	// +optional
 	Interrupt *InterruptProgress `json:"interrupt,omitempty"`
+
+	// gpuTest is the result of maintenance.testGPUs, once the test has ended.
+	// +optional
+	GPUTest *GPUTestResult `json:"gpuTest,omitempty"`
 
 	// unverified lists the agent's conditions that check runs since the end of the work have not shown to be True. The health
 	// gate waits for them. It is set only while the work is complete and its admission is open.

@@ -24,7 +24,7 @@ import (
 
 // Trim is a cache transform that keeps only what the controller reads from a Host: its node, its agent, its conditions,
 // its open faults, its workloads, its failing checks and the parts that they name, its number of GPUs, its shortages,
-// its overlay labels and the condition types that the agent publishes. Other objects are returned unchanged.
+// its overlay labels, why it cannot test its GPUs, and the condition types that the agent publishes. Other objects are returned unchanged.
 func Trim(obj any) (any, error) {
 	host, ok := obj.(*fettlev1alpha1.Host)
 	if !ok {
@@ -35,6 +35,9 @@ func Trim(obj any) (any, error) {
 	host.Status.ConditionTypes = share(host.Status.ConditionTypes)
 	host.Status.OverlayLabels = share(host.Status.OverlayLabels)
 	host.Status.Faults = hoststatus.Faults(host, fettlev1alpha1.HostFault.IsOpen)
+	if test := host.Status.GPUTest; test != nil {
+		test.Last = nil
+	}
 	gpus := countGPUs(host)
 	trimParts(host)
 	keepGPUCount(host, gpus)

@@ -58,6 +58,8 @@ func (v *view) endBeforeAdmission() bool {
 		return v.finish(fettlev1alpha1.MaintenanceSucceeded, AlreadyRebooted, "the node has rebooted since the request")
 	case v.stoppedBy(planner.PolicyChanged, planner.NodeQuarantined, planner.NodeOnHold):
 		return v.finish(fettlev1alpha1.MaintenanceCancelled, string(v.Stop.Reason), v.Stop.Message())
+	case isUntestable(v.m, v.Health) && !IsScheduled(v.m, v.Now):
+		return v.finish(fettlev1alpha1.MaintenanceCancelled, NotTested, v.recordNotTested(CannotTestGPUs(v.Health.Host)))
 	case v.hasReached(expiry(v.m)):
 		return v.finish(fettlev1alpha1.MaintenanceCancelled, Expired, "expired before it could start"+previousWait(v.Maintenance))
 	}

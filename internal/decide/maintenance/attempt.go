@@ -32,6 +32,8 @@ func (v *view) prepare(a *fettlev1alpha1.Attempt) bool {
 	case released, v.isCalledOff(), v.rebootHasHappened(a), v.mayBeCuredByReboot():
 		a.VerifyTime = &v.now
 		return true
+	case testsGPUs(a) && v.Health.Reporting && v.unable(a) != "": // also while the drain waits for jobs
+		return v.skipGPUTest(a, v.unable(a))
 	case !v.Evaluated:
 		v.m.Status.WaitingFor = v.Maintenance.Status.WaitingFor
 		return false
@@ -112,7 +114,7 @@ func (v *view) rebootAttempts() (count int) {
 func (v *view) act(a *fettlev1alpha1.Attempt) bool {
 	kind := stepKinds[a.Action]
 	switch {
-	case kind.cordons && !v.Cordoned:
+	case (kind.cordons || testsGPUs(a)) && !v.Cordoned:
 		v.waitFor(fettlev1alpha1.MaintenanceDraining, "", "")
 		return false
 	case v.fleetStopped():
@@ -165,8 +167,7 @@ func (v *view) awaitAction(a *fettlev1alpha1.Attempt) bool {
 	done, failure, wait := v.actionState(a, p)
 	switch {
 	case done:
-		a.VerifyTime = &v.now
-		return true
+		return v.endAction(a, p)
 	case failure != "":
 		return v.fail(fettlev1alpha1.AttemptFailed, failure)
 	case a.Action == fettlev1alpha1.StepHold:
@@ -219,9 +220,9 @@ func (v *view) requestState() (done bool, failure string, wait fettlev1alpha1.Wa
 	return done, failure, fettlev1alpha1.WaitingFor{Reason: AwaitsRemediator, Message: v.Request.Message}
 }
 
-// activeTestFailed reports whether the ladder continues because of the active test, which no check shows.
+// activeTestFailed reports whether the ladder continues because of an active test, which no check may show.
 func (v *view) activeTestFailed() bool {
 	return slices.ContainsFunc(v.m.Status.Attempts, func(a fettlev1alpha1.Attempt) bool {
-		return isTest(&a) && hasEnded(&a)
+		return isTest(&a) && hasEnded(&a) && !a.Passed()
 	})
 }

@@ -41,8 +41,15 @@ func isAttemptOf(a *fettlev1alpha1.Attempt, action fettlev1alpha1.StepAction) bo
 	return a != nil && a.Action == action
 }
 
-// isTest reports whether an attempt is the active test.
-func isTest(a *fettlev1alpha1.Attempt) bool { return isAttemptOf(a, fettlev1alpha1.StepVerifyPackage) }
+// isTest reports whether an attempt is an active test of a verification.
+func isTest(a *fettlev1alpha1.Attempt) bool {
+	return isAttemptOf(a, fettlev1alpha1.StepVerifyGPUs) || isAttemptOf(a, fettlev1alpha1.StepVerifyPackage)
+}
+
+// testsGPUs reports whether an attempt is the load test, as a step or in a verification.
+func testsGPUs(a *fettlev1alpha1.Attempt) bool {
+	return isAttemptOf(a, fettlev1alpha1.StepTestGPUs) || isAttemptOf(a, fettlev1alpha1.StepVerifyGPUs)
+}
 
 // hasActed reports whether an attempt has requested its action.
 func hasActed(a *fettlev1alpha1.Attempt) bool { return a != nil && a.ActionTime != nil }

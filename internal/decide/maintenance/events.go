@@ -38,7 +38,7 @@ func Events(was, is *fettlev1alpha1.Maintenance) []Event {
 		all = append(all, Event{corev1.EventTypeNormal, EventStarted, is.Spec.Reason})
 	}
 	for _, a := range EndedAttempts(was, is) {
-		if a.Result != fettlev1alpha1.AttemptSucceeded && a.Result != fettlev1alpha1.AttemptStopped {
+		if !a.Passed() && a.Result != fettlev1alpha1.AttemptStopped {
 			all = append(all, Event{corev1.EventTypeWarning, EventStepFailed, fmt.Sprintf("%s: %s", a.Action, a.Message)})
 		}
 	}

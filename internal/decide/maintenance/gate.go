@@ -37,7 +37,8 @@ func (v *view) gateInput(a *fettlev1alpha1.Attempt, soaks bool) planner.VerifyIn
 	in := v.verifyInput()
 	in.Gate = v.gate(a, soaks)
 	in.ProblemEnded = cmp.Or(v.Recovered, v.Now)
-	in.Problem = cmp.Or(v.problem(), in.Problem)
+	failure, _ := v.gpuTestFailure(a)
+	in.Problem = cmp.Or(failure, v.problem(), in.Problem)
 	in.Since = a.VerifyTime.Time
 	if planner.HealthProblems(in) == "" { // a new leader starts the soak again, which must not make the node miss the timeout
 		in.Since = in.ProblemEnded

@@ -38,14 +38,16 @@ func (v *view) keepOnHold(a *fettlev1alpha1.Attempt) {
 	v.waitFor(fettlev1alpha1.MaintenanceOnHold, AwaitsRelease, message)
 }
 
-func isRequestedReboot(m *fettlev1alpha1.Maintenance) bool {
-	return !isRepair(m) && len(m.Spec.Steps) == 1 && firstAction(m) == fettlev1alpha1.StepReboot
+// mayRunDuringHold reports whether a Maintenance is a requested reboot or load test.
+func mayRunDuringHold(m *fettlev1alpha1.Maintenance) bool {
+	onlyReboots := len(m.Spec.Steps) == 1 && firstAction(m) == fettlev1alpha1.StepReboot
+	return !isRepair(m) && (onlyReboots || OnlyTestsGPUs(m))
 }
 
-// EnclosingHold returns the name of the hold in a node's history during which m may run, or "". That is only a reboot that was
-// requested after the hold was due. A repair or an older request would surprise the person who works on the node.
+// EnclosingHold returns the name of the hold in a node's history during which m may run, or "". That is only a reboot or a test that
+// was requested after the hold was due. A repair or an older request would surprise the person who works on the node.
 func EnclosingHold(m *fettlev1alpha1.Maintenance, history []*fettlev1alpha1.Maintenance) string {
-	if m.Finished() || !isRequestedReboot(m) {
+	if m.Finished() || !mayRunDuringHold(m) {
 		return ""
 	}
 	at := slices.IndexFunc(history, IsOnHold)
@@ -55,11 +57,11 @@ func EnclosingHold(m *fettlev1alpha1.Maintenance, history []*fettlev1alpha1.Main
 	return history[at].Name
 }
 
-// AwaitsReboot reports whether m is an active hold whose node another Maintenance reboots. The hold does not proceed, even if it
-// is released, until that one has ended.
-func AwaitsReboot(m *fettlev1alpha1.Maintenance, history []*fettlev1alpha1.Maintenance) bool {
-	reboots := func(other *fettlev1alpha1.Maintenance) bool { return other.Active() && isRequestedReboot(other) }
-	return isAttemptOf(Current(m), fettlev1alpha1.StepHold) && slices.ContainsFunc(history, reboots)
+// EnclosesWork reports whether m is an active hold whose node another Maintenance reboots or tests. The hold does not proceed, even if
+// it is released, until that one has ended.
+func EnclosesWork(m *fettlev1alpha1.Maintenance, history []*fettlev1alpha1.Maintenance) bool {
+	works := func(other *fettlev1alpha1.Maintenance) bool { return other.Active() && mayRunDuringHold(other) }
+	return isAttemptOf(Current(m), fettlev1alpha1.StepHold) && slices.ContainsFunc(history, works)
 }
 
 // IsDrained reports whether a Maintenance is active and has drained its node.
@@ -67,18 +69,22 @@ func IsDrained(m *fettlev1alpha1.Maintenance) bool {
 	return Current(m) != nil && m.Status.Admission.Drained
 }
 
-// Undrained returns the status of a hold that AwaitsReboot, and whose drain an uncordon or a restore has undone. changed is false for
-// any other hold, and for one that has that status.
-func Undrained(hold *fettlev1alpha1.Maintenance, node *corev1.Node, now time.Time) (_ fettlev1alpha1.MaintenanceStatus, changed bool) {
+// DuringWork returns the status of a hold that EnclosesWork: its node is not safe to switch off, and must be drained again if an uncordon
+// or a restore has undone the drain. changed is false for a hold that has that status.
+func DuringWork(hold *fettlev1alpha1.Maintenance, node *corev1.Node, now time.Time) (_ fettlev1alpha1.MaintenanceStatus, changed bool) {
+	v := &view{m: hold.DeepCopy(), now: metav1.NewTime(now.Truncate(time.Second))}
 	drainsSilently := hold.Status.Phase == fettlev1alpha1.MaintenanceDraining && hold.Status.WaitingFor == nil
-	if !drainsSilently && !planner.Uncordoned(hold.Status.Admission, node) {
+	switch {
+	case drainsSilently, planner.Uncordoned(hold.Status.Admission, node):
+		planner.Undrain(v.m.Status.Admission)
+		ForgetDrain(v.m)
+		v.waitFor(fettlev1alpha1.MaintenanceDraining, string(planner.MaintenanceOpen), "the hold drains the node again after the reboot or the test")
+		v.setConditions()
+	case IsSafeToSwitchOff(hold):
+		v.setSwitchOff(metav1.ConditionFalse, WorkInProgress, unsafe+otherWork)
+	default:
 		return hold.Status, false
 	}
-	v := &view{m: hold.DeepCopy(), now: metav1.NewTime(now.Truncate(time.Second))}
-	planner.Undrain(v.m.Status.Admission)
-	ForgetDrain(v.m)
-	v.waitFor(fettlev1alpha1.MaintenanceDraining, string(planner.MaintenanceOpen), "the hold drains the node again after its reboot")
-	v.setConditions()
 	return WithProgress(hold, v.m.Status, now), true
 }
 

@@ -22,13 +22,13 @@ func TestHoldNamesTheRebootThatDelaysItsDrain(t *testing.T) {
 		now := time.Unix(1e9, 0)
 		node := &corev1.Node{Spec: corev1.NodeSpec{Unschedulable: tc.cordoned}}
 		hold := &fettlev1alpha1.Maintenance{Status: fettlev1alpha1.MaintenanceStatus{Phase: tc.phase, Admission: &fettlev1alpha1.Admission{Drained: tc.drained}}}
-		status, changed := Undrained(hold, node, now)
+		status, changed := DuringWork(hold, node, now)
 		namesReboot := status.WaitingFor != nil && status.WaitingFor.Reason == string(planner.MaintenanceOpen)
 		if changed != tc.changes || namesReboot != tc.changes {
 			t.Errorf("%s: changed is %t, and it waits for %+v", name, changed, status.WaitingFor)
 		}
 		hold.Status = status
-		if _, again := Undrained(hold, node, now); again {
+		if _, again := DuringWork(hold, node, now); again {
 			t.Errorf("%s: the status is written twice", name)
 		}
 	}

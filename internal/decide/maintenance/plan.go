@@ -61,6 +61,8 @@ func Plan(m *fettlev1alpha1.Maintenance, h faults.Health, written bool) *fettlev
 	switch a.Action {
 	case fettlev1alpha1.StepReboot:
 		work.Maintenance.Interrupt = &nodewrightv1alpha1.Interrupt{Type: nodewrightv1alpha1.InterruptReboot}
+	case fettlev1alpha1.StepTestGPUs, fettlev1alpha1.StepVerifyGPUs:
+		work.Maintenance.TestGPUs = gpuTestOf(m)
 	case fettlev1alpha1.StepRestartUnits:
 		work.Maintenance.Interrupt = &nodewrightv1alpha1.Interrupt{Type: nodewrightv1alpha1.InterruptService, Services: resolveUnits(m.Spec.Steps[a.Step].RestartUnits.Units, h.Node)}
 	default:
@@ -100,7 +102,7 @@ func NeedsAmendment(written, wanted *fettlev1alpha1.Admission) bool {
 // packageOf returns the package of an attempt, or nil. a may be nil.
 func packageOf(m *fettlev1alpha1.Maintenance, a *fettlev1alpha1.Attempt) *fettlev1alpha1.MaintenancePackage {
 	switch {
-	case a == nil:
+	case a == nil, testsGPUs(a):
 		return nil
 	case isTest(a):
 		return testPackage(m)

@@ -71,10 +71,10 @@ func (v *view) isEmptied() bool {
 	return AwaitsRepair(v.m) || v.isEmpty()
 }
 
-// awaitsEmptyTest reports whether the active test of a recheck has yet to start.
+// awaitsEmptyTest reports whether the package of a recheck has yet to start.
 func awaitsEmptyTest(m *fettlev1alpha1.Maintenance) bool {
 	a := Rechecking(m)
-	return isTest(a) && !hasActed(a)
+	return isAttemptOf(a, fettlev1alpha1.StepVerifyPackage) && !hasActed(a)
 }
 
 // NeedsDrain reports whether a quarantine has any use for a drain. It has none if its node may be about to return.

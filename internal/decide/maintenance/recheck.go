@@ -26,7 +26,7 @@ func (v *view) startsRecheck() bool {
 		return true
 	}
 	last := v.m.Status.Recheck
-	if isTest(last) { // it has failed, which no check shows
+	if isTest(last) { // it has failed, which no check may show
 		return false
 	}
 	if FailedWhileAway(v.m) && v.missedReturn(last) {
@@ -100,9 +100,10 @@ func Rechecking(m *fettlev1alpha1.Maintenance) *fettlev1alpha1.Attempt {
 	return nil
 }
 
-// lacksTest reports whether an edit of the policy has removed the package that a recheck runs.
+// lacksTest reports whether an edit of the policy has removed the active test that a recheck runs.
 func lacksTest(m *fettlev1alpha1.Maintenance) bool {
-	return isTest(Rechecking(m)) && testPackage(m) == nil
+	a := Rechecking(m)
+	return isTest(a) && !hasTest(m, a.Action)
 }
 
 // HasOtherWork reports whether another Maintenance in a node's history needs the node's agent.
@@ -151,6 +152,9 @@ func (v *view) beginRecheck(action fettlev1alpha1.StepAction) bool {
 	if action == fettlev1alpha1.StepVerify {
 		s.Recheck.VerifyTime = &v.now
 	}
+	if action == fettlev1alpha1.StepVerifyGPUs {
+		s.GPUTest = nil
+	}
 	s.Admission.ID = fmt.Sprintf("%s-%s-%d", firstUID(v.m), action, v.now.Unix())
 	v.Observed = Observed{}
 	return true
@@ -169,19 +173,21 @@ func (v *view) verifyRecheck(a *fettlev1alpha1.Attempt) bool {
 	if v.stoppedBy(planner.OtherController) { // its work says nothing about ours
 		return v.recheckWaitsFor(v.Stop)
 	}
-	tests := testFollows(v.m, a)
-	in := v.gateInput(a, !tests)
+	test := nextTest(v.m, a)
+	in := v.gateInput(a, test == "")
 	mustEnd := RepairOfFault(v.m) != nil || !v.isServiced()
 	if mustEnd && v.fault() != faultGone {
 		in.Problem = cmp.Or(in.Problem, v.describeRemaining())
 	}
 	next := planner.Verify(in)
-	switch {
-	case next.Action == planner.Close && tests:
-		return v.beginRecheck(fettlev1alpha1.StepVerifyPackage)
+	switch failure, isOnHost := v.gpuTestFailure(a); {
+	case isOnHost:
+		return v.failRecheck(fettlev1alpha1.AttemptFailed, failure)
+	case next.Action == planner.Close && test != "":
+		return v.beginRecheck(test)
 	case next.Action == planner.Close:
-		v.endRecheck(fettlev1alpha1.AttemptSucceeded, "")
-		v.m.Status.Message = "the node passed its verification during the quarantine" + v.describeParts()
+		v.endRecheck(v.passedResult(a))
+		v.m.Status.Message = text.Join("; ", "the node passed its verification during the quarantine", v.describeGPUTest()) + v.describeParts()
 		v.endQuarantine(v.releaseReason())
 		return false
 	case next.Summary.Phase != planner.PhaseFailed && !v.cannotPass(a, in):
@@ -199,7 +205,8 @@ func (v *view) verifyRecheck(a *fettlev1alpha1.Attempt) bool {
 	return false
 }
 
-// startTest requests the active test. Only admitted work may evict pods, so it waits until the node is empty.
+// startTest requests an active test. Only admitted work may evict pods, so a package waits until the node is empty. The load test
+// leaves out the GPUs of the pods instead.
 func (v *view) startTest(a *fettlev1alpha1.Attempt) bool {
 	if problem := v.unable(a); problem != "" {
 		return v.failRecheck(fettlev1alpha1.AttemptFailed, problem)
@@ -210,11 +217,16 @@ func (v *view) startTest(a *fettlev1alpha1.Attempt) bool {
 	case !v.agentIsCurrent():
 		v.waitFor(fettlev1alpha1.MaintenanceQuarantined, planner.AgentSilent, agentSilentMessage)
 		return false
+	case testsGPUs(a) && !v.Cordoned:
+		v.waitFor(fettlev1alpha1.MaintenanceQuarantined, planner.AwaitsHealth, "the GPUs are tested when the node is cordoned")
+		return false
+	case testsGPUs(a):
 	case !v.isEmpty() || !v.Cordoned:
 		v.waitFor(fettlev1alpha1.MaintenanceQuarantined, AwaitsEmpty, "verify.package runs when the node is empty; to evict all pods, including running jobs, run: kubectl drain --ignore-daemonsets "+v.m.Spec.NodeName)
 		return false
+	default:
+		v.m.Status.Admission.Drained = true
 	}
-	v.m.Status.Admission.Drained = true
 	a.ActionTime = &v.now
 	a.BootIDBefore = bootID(v.Health)
 	return true
@@ -237,14 +249,13 @@ func (v *view) awaitTest(a *fettlev1alpha1.Attempt) bool {
 	done, failure, wait := v.actionState(a, v.reported())
 	switch {
 	case done:
-		a.VerifyTime = &v.now
-		return true
+		return v.endAction(a, v.reported())
 	case failure != "":
 		return v.failRecheck(fettlev1alpha1.AttemptFailed, failure)
 	case v.isOverdue(a, a.ActionTime.Time):
 		return v.failRecheck(fettlev1alpha1.AttemptTimedOut, fmt.Sprintf("not finished within %s", timeoutOf(v.m, a)))
 	}
-	v.waitFor(fettlev1alpha1.MaintenanceQuarantined, cmp.Or(wait.Reason, planner.AwaitsHealth), cmp.Or(wait.Message, "verify.package is running"))
+	v.waitFor(fettlev1alpha1.MaintenanceQuarantined, cmp.Or(wait.Reason, planner.AwaitsHealth), cmp.Or(wait.Message, string(a.Action)+" is running"))
 	return false
 }
 
@@ -255,6 +266,9 @@ func (v *view) recheckWaitsFor(wait planner.Wait) bool {
 
 // failRecheck leaves the node in quarantine, with the reason.
 func (v *view) failRecheck(result, message string) bool {
+	if v.skipGPUTest(v.m.Status.Recheck, message) {
+		return true
+	}
 	v.endRecheck(result, message)
 	s := &v.m.Status
 	s.Message = text.Truncate(fmt.Sprintf("%s during the quarantine: %.550s", s.Recheck.Action, message)+v.describeParts()+releaseHint(v.m), maxMessage)

@@ -84,13 +84,14 @@ func Annotation(m *fettlev1alpha1.Maintenance, status *fettlev1alpha1.Maintenanc
 	return record.Encode(o.with(status))
 }
 
-// lasting returns a status without the parts that Next derives, and without the evicted pods, which would enlarge the Node.
+// lasting returns a status without the parts that Next derives, and without the evicted pods and the tested GPUs, which would enlarge the Node.
 func lasting(status *fettlev1alpha1.MaintenanceStatus) fettlev1alpha1.MaintenanceStatus {
 	s := *status
 	s.ObservedGeneration = 0
 	s.WaitingFor = nil
 	s.Conditions = nil
 	s.EvictedPods = fettlev1alpha1.EvictedPods{}
+	s.GPUTest = s.GPUTest.Summary()
 	return s
 }
 
@@ -137,7 +138,7 @@ func fitsSteps(m *fettlev1alpha1.Maintenance, a *fettlev1alpha1.Attempt) bool {
 		return false
 	}
 	if isTest(a) {
-		return testPackage(m) != nil
+		return hasTest(m, a.Action)
 	}
 	_, runs := stepKinds[a.Action]
 	return runs && a.Action == actionAt(m, int(a.Step))

@@ -27,6 +27,8 @@ var stepKinds = map[fettlev1alpha1.StepAction]stepKind{
 	fettlev1alpha1.StepRestartUnits:  {agent: true, timeout: 5 * time.Minute},
 	fettlev1alpha1.StepRunPackage:    {agent: true, cordons: true, timeout: time.Hour},
 	fettlev1alpha1.StepVerifyPackage: {agent: true, cordons: true, timeout: time.Hour},
+	fettlev1alpha1.StepTestGPUs:      {agent: true, cordons: true},
+	fettlev1alpha1.StepVerifyGPUs:    {agent: true},
 	fettlev1alpha1.StepReboot:        {agent: true, cordons: true, reboots: true, timeout: 30 * time.Minute},
 	fettlev1alpha1.StepExternal:      {cordons: true, reboots: true, timeout: 30 * time.Minute},
 	fettlev1alpha1.StepReplace:       {cordons: true, replaces: true, timeout: 30 * time.Minute},
@@ -59,6 +61,9 @@ func timeoutOf(m *fettlev1alpha1.Maintenance, a *fettlev1alpha1.Attempt) time.Du
 	}
 	if limit := m.Spec.Steps[a.Step].Timeout; limit != nil && !isTest(a) {
 		return limit.Duration
+	}
+	if testsGPUs(a) {
+		return gpuTestTimeout(m)
 	}
 	return stepKinds[a.Action].timeout
 }
@@ -138,7 +143,27 @@ func actionAt(m *fettlev1alpha1.Maintenance, step int) fettlev1alpha1.StepAction
 	return m.Spec.Steps[step].Action()
 }
 
-// testPackage returns the package of the active test, or nil.
+// hasTest reports whether the verification of a Maintenance has the active test with an action.
+func hasTest(m *fettlev1alpha1.Maintenance, action fettlev1alpha1.StepAction) bool {
+	if action == fettlev1alpha1.StepVerifyGPUs {
+		return gpuTestOf(m) != nil
+	}
+	return testPackage(m) != nil
+}
+
+// nextTest returns the active test that must run after an attempt, or "". The load test is the shorter one, and runs first.
+func nextTest(m *fettlev1alpha1.Maintenance, a *fettlev1alpha1.Attempt) fettlev1alpha1.StepAction {
+	switch {
+	case a.Action == fettlev1alpha1.StepVerifyPackage:
+	case gpuTestOf(m) != nil && !testsGPUs(a):
+		return fettlev1alpha1.StepVerifyGPUs
+	case testPackage(m) != nil:
+		return fettlev1alpha1.StepVerifyPackage
+	}
+	return ""
+}
+
+// testPackage returns the package of the verification, or nil.
 func testPackage(m *fettlev1alpha1.Maintenance) *fettlev1alpha1.MaintenancePackage {
 	return cmp.Or(m.Spec.Verify, &fettlev1alpha1.Verification{}).Package
 }

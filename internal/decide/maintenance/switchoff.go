@@ -47,7 +47,7 @@ func (v *view) switchOff() (_ metav1.ConditionStatus, reason, message string) {
 	case !pods.Drained():
 		return metav1.ConditionFalse, PodsRemain, unsafe + pods.Fill(maxPodsLeft)
 	case v.Busy:
-		return metav1.ConditionFalse, WorkInProgress, unsafe + "a rollout or another Maintenance works on the node"
+		return metav1.ConditionFalse, WorkInProgress, unsafe + otherWork
 	case quarantinesUndrained(v.m) && !v.OtherWork && !IsHandedOver(v.m):
 		return metav1.ConditionFalse, WorkInProgress, unsafe + "its repair continues on the empty node, unless you put it on hold"
 	case Rechecking(v.m) != nil:
@@ -60,9 +60,8 @@ func (v *view) switchOff() (_ metav1.ConditionStatus, reason, message string) {
 
 // setSafeToSwitchOff sets the condition during a quarantine or a hold, with the rule that keeps its pods, and removes it afterwards.
 func (v *view) setSafeToSwitchOff() {
-	conditions := &v.m.Status.Conditions
 	if !v.m.Quarantines() && !IsOnHold(v.m) {
-		apimeta.RemoveStatusCondition(conditions, fettlev1alpha1.MaintenanceSafeToSwitchOff)
+		apimeta.RemoveStatusCondition(&v.m.Status.Conditions, fettlev1alpha1.MaintenanceSafeToSwitchOff)
 		return
 	}
 	if v.Pods != nil && v.m.Status.WaitingFor == nil {
@@ -72,7 +71,11 @@ func (v *view) setSafeToSwitchOff() {
 	if status == metav1.ConditionTrue && v.m.Quarantines() {
 		v.m.Status.HandoverTime = cmp.Or(v.m.Status.HandoverTime, &v.now)
 	}
-	apimeta.SetStatusCondition(conditions, metav1.Condition{
+	v.setSwitchOff(status, reason, message)
+}
+
+func (v *view) setSwitchOff(status metav1.ConditionStatus, reason, message string) {
+	apimeta.SetStatusCondition(&v.m.Status.Conditions, metav1.Condition{
 		Type: fettlev1alpha1.MaintenanceSafeToSwitchOff, Status: status, Reason: reason, Message: text.Truncate(message, maxMessage), LastTransitionTime: v.now,
 	})
 }
@@ -102,6 +105,8 @@ const (
 	unsafe  = "not safe to switch off: "
 	unknown = "it is unknown whether the node is safe to switch off: "
 )
+
+const otherWork = "a rollout or another Maintenance works on the node"
 
 // SwitchOffCause returns the message of the condition SafeToSwitchOff without the words that repeat its status.
 func SwitchOffCause(message string) string {

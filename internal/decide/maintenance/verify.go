@@ -9,6 +9,7 @@ import (
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/decide/planner"
 	"github.com/fettle-dev/fettle/internal/reasons/builtin"
+	"github.com/fettle-dev/fettle/internal/text"
 )
 
 // verification is what follows if the node passes the health gate. The values are in the order of how much is required of the node.
@@ -27,7 +28,7 @@ func (v *view) verificationOf(a *fettlev1alpha1.Attempt) verification {
 	switch {
 	case IsCancelled(v.m), v.stoppedBy(planner.PolicyChanged) && !hasActed(a):
 		return verifiesStop
-	case testFollows(v.m, a):
+	case nextTest(v.m, a) != "":
 		return verifiesBeforeTest
 	}
 	return verifiesResult
@@ -41,9 +42,11 @@ func (v *view) verify(a *fettlev1alpha1.Attempt) bool {
 		in.Problem = ""
 	}
 	next := planner.Verify(in)
-	switch {
+	switch failure, isOnHost := v.gpuTestFailure(a); {
 	case next.Action == planner.RecordUndrained:
 		v.step.Drain = next
+	case isOnHost && v.Evaluated:
+		return v.fail(fettlev1alpha1.AttemptFailed, failure)
 	case v.stoppedBy(planner.OtherController) && kind != verifiesStop: // its work says nothing about ours
 		v.waitFor(fettlev1alpha1.MaintenanceVerifying, string(v.Stop.Reason), v.Stop.Message())
 		return false
@@ -112,11 +115,6 @@ func (v *view) hasFirstResults(a *fettlev1alpha1.Attempt) bool {
 	return !a.VerifyTime.After(settled) && !v.Health.WasUnreachableSince(settled) && !v.awaitsChecks()
 }
 
-// testFollows reports whether the active test must run after an attempt.
-func testFollows(m *fettlev1alpha1.Maintenance, a *fettlev1alpha1.Attempt) bool {
-	return !isTest(a) && testPackage(m) != nil
-}
-
 // awaitHealth reports a verification that has no result yet.
 func (v *view) awaitHealth(phase fettlev1alpha1.MaintenancePhase, in planner.VerifyInput, next planner.Step) {
 	s := next.Summary
@@ -135,13 +133,15 @@ func (v *view) conclude(a *fettlev1alpha1.Attempt, kind verification) bool {
 		return v.finish(fettlev1alpha1.MaintenanceCancelled, Requested, "cancelled; the node is as healthy as before")
 	case kind == verifiesStop:
 		return v.finish(fettlev1alpha1.MaintenanceCancelled, string(planner.PolicyChanged), v.Stop.Message())
-	case v.fault() != faultGone:
+	case v.fault() != faultGone && !v.endsUntested():
 		return v.concludeWithFault(a)
 	case kind == verifiesBeforeTest:
 		return v.beginTest(a)
 	}
-	v.endAttempt(fettlev1alpha1.AttemptSucceeded, "")
+	v.endAttempt(v.passedResult(a))
 	switch {
+	case OnlyTestsGPUs(v.m):
+		return v.concludeGPUTest()
 	case hasActed(a):
 	case v.mayBeCuredByReboot():
 		return v.finish(fettlev1alpha1.MaintenanceSelfHealed, FaultGone, "the fault ended with a reboot before the first step")
@@ -152,7 +152,12 @@ func (v *view) conclude(a *fettlev1alpha1.Attempt, kind verification) bool {
 	if isRepair(v.m) {
 		result = "the fault is gone"
 	}
-	return v.finish(fettlev1alpha1.MaintenanceSucceeded, Verified, fmt.Sprintf("%s worked and %s", actionAt(v.m, int(a.Step)), result))
+	reason := Verified
+	if v.gpuOutcome() == fettlev1alpha1.GPUNotTested {
+		reason = NotTested
+	}
+	message := fmt.Sprintf("%s worked and %s", actionAt(v.m, int(a.Step)), result)
+	return v.finish(fettlev1alpha1.MaintenanceSucceeded, reason, text.Join("; ", message, v.describeGPUTest()))
 }
 
 // concludeWithFault ends an attempt whose node has passed the health gate, although its fault remains.
@@ -171,14 +176,14 @@ func (v *view) concludeWithFault(a *fettlev1alpha1.Attempt) bool {
 	return v.finish(fettlev1alpha1.MaintenanceCancelled, FaultPersists, message)
 }
 
-// beginTest continues with the active test after an attempt that has worked.
+// beginTest continues with the next active test after an attempt that has worked.
 func (v *view) beginTest(a *fettlev1alpha1.Attempt) bool {
 	if v.defersNextStep() {
 		v.step.Recovered = true
 		return v.waitForResume()
 	}
-	v.endAttempt(fettlev1alpha1.AttemptSucceeded, "")
-	return v.beginAttempt(int(a.Step), fettlev1alpha1.StepVerifyPackage)
+	v.endAttempt(v.passedResult(a))
+	return v.beginAttempt(int(a.Step), nextTest(v.m, a))
 }
 
 // maxHostLag is how long the Host may show a fault that the agent's report on the attempt no longer has.

@@ -45,7 +45,8 @@ func (e *evaluation) readHistory(c *candidate) {
 
 // hasWorked reports whether a repair has ended its fault, which did not just end by itself.
 func hasWorked(m *fettlev1alpha1.Maintenance) bool {
-	return succeeded(m) && (m.Status.Reason == maintenance.Verified || maintenance.ReplacedByProvider(m))
+	verified := m.Status.Reason == maintenance.Verified || m.Status.Reason == maintenance.NotTested
+	return succeeded(m) && (verified || maintenance.ReplacedByProvider(m))
 }
 
 // resetsHistory reports whether a Maintenance shows that a person has fixed or replaced the node.
@@ -93,7 +94,7 @@ func (e *evaluation) suppresses(c *candidate) bool {
 	switch last.Status.Reason {
 	case maintenance.Requested:
 		return hasSameOnset(last, c.fault) && (maintenance.IsUrgent(last) || defersFor(postponement))
-	case maintenance.FaultPersists:
+	case maintenance.FaultPersists, maintenance.NotTested:
 		return hasSameOnset(last, c.fault) || defersFor(c.probation)
 	case maintenance.NotStarted:
 		return defersFor(retryDelay)

@@ -230,7 +230,7 @@ func (w *world) reconcile(h *host) {
 // proceeding returns a host's history without a hold that waits for a reboot, which the controller skips too.
 func (w *world) proceeding(h *host) []*fettlev1alpha1.Maintenance {
 	history := w.history(h)
-	return slices.DeleteFunc(slices.Clone(history), func(m *fettlev1alpha1.Maintenance) bool { return maintenance.AwaitsReboot(m, history) })
+	return slices.DeleteFunc(slices.Clone(history), func(m *fettlev1alpha1.Maintenance) bool { return maintenance.EnclosesWork(m, history) })
 }
 
 func admissionID(m *fettlev1alpha1.Maintenance) string {

@@ -63,7 +63,7 @@ func (e *Executor) maintenanceMetadata(s *view.Snapshot, node *corev1.Node, entr
 	disruption.Active = records.Cordon != "" && records.Quarantine == ""
 	for _, m := range history {
 		switch {
-		case m.Status.NodeUID != node.UID, !maintenance.Cordons(m), maintenance.AwaitsReboot(m, history):
+		case m.Status.NodeUID != node.UID, !maintenance.Cordons(m), maintenance.EnclosesWork(m, history):
 		case maintenance.WaitsClosed(m):
 			want.Cordon = cmp.Or(want.Cordon, m.Name)
 		case m.Quarantines():

@@ -614,10 +614,26 @@ spec:
                             - image
                             - version
                             type: object
+                          testGPUs:
+                            description: |-
+                              testGPUs drains the node and tests its GPUs under load. A node whose GPU fails is quarantined, and is tested again when it is
+                              released. A node that cannot be tested is not drained.
+                            properties:
+                              duration:
+                                description: duration is how long the GPUs are under
+                                  load. The default is 1m.
+                                maxLength: 32
+                                type: string
+                                x-kubernetes-validations:
+                                - message: duration must be from 1s to 4h; write a
+                                    duration such as 30s or 10m
+                                  rule: duration(self) >= duration('1s') && duration(self)
+                                    <= duration('4h')
+                            type: object
                           timeout:
                             description: |-
                               timeout limits the action, without the drain and the verification. The default is 5m for restartUnits, 1h for runPackage,
-                              30m for reboot, external and replace, and 504h (three weeks) for provider.
+                              30m for reboot, external and replace, 504h (three weeks) for provider, and twice the duration plus 15m for testGPUs.
                             maxLength: 32
                             type: string
                             x-kubernetes-validations:
@@ -629,11 +645,12 @@ spec:
                         type: object
                         x-kubernetes-validations:
                         - message: 'a step must have exactly one of restartUnits,
-                            runPackage, reboot, external, replace, provider, hold
-                            and quarantine; write reboot: {} for a step without settings'
+                            runPackage, reboot, testGPUs, external, replace, provider,
+                            hold and quarantine; write reboot: {} for a step without
+                            settings'
                           rule: '[has(self.restartUnits), has(self.runPackage), has(self.reboot),
-                            has(self.external), has(self.replace), has(self.provider),
-                            has(self.hold), has(self.quarantine)].exists_one(set,
+                            has(self.testGPUs), has(self.external), has(self.replace),
+                            has(self.provider), has(self.hold), has(self.quarantine)].exists_one(set,
                             set)'
                         - message: hold and quarantine last until they are released
                             and cannot have a timeout
@@ -646,6 +663,10 @@ spec:
                       minItems: 1
                       type: array
                       x-kubernetes-list-type: atomic
+                      x-kubernetes-validations:
+                      - message: testGPUs must be the only step; to test after other
+                          steps, use verify.testGPUs
+                        rule: size(self) == 1 || !self.exists(s, has(s.testGPUs))
                     urgency:
                       default: Urgent
                       description: |-
@@ -661,8 +682,8 @@ spec:
                       properties:
                         package:
                           description: package is an active test, such as a burn-in.
-                            It runs on the drained node once the checks pass, for
-                            up to one hour.
+                            It runs on the drained node once the checks and testGPUs
+                            pass, for up to one hour.
                           properties:
                             configMap:
                               additionalProperties:
@@ -852,6 +873,22 @@ spec:
                               such as 30s or 10m
                             rule: duration(self) >= duration('0s') && duration(self)
                               <= duration('24h')
+                        testGPUs:
+                          description: |-
+                            testGPUs tests the GPUs under load once the checks pass, if the node is cordoned. It evicts no pod, and leaves out the GPUs that
+                            pods still have. A node that is not tested returns to service all the same.
+                          properties:
+                            duration:
+                              description: duration is how long the GPUs are under
+                                load. The default is 1m.
+                              maxLength: 32
+                              type: string
+                              x-kubernetes-validations:
+                              - message: duration must be from 1s to 4h; write a duration
+                                  such as 30s or 10m
+                                rule: duration(self) >= duration('1s') && duration(self)
+                                  <= duration('4h')
+                          type: object
                         timeout:
                           description: timeout is how long the node may take to become
                             healthy before the step fails.
@@ -947,8 +984,8 @@ spec:
                 properties:
                   package:
                     description: package is an active test, such as a burn-in. It
-                      runs on the drained node once the checks pass, for up to one
-                      hour.
+                      runs on the drained node once the checks and testGPUs pass,
+                      for up to one hour.
                     properties:
                       configMap:
                         additionalProperties:
@@ -1133,6 +1170,22 @@ spec:
                         as 30s or 10m
                       rule: duration(self) >= duration('0s') && duration(self) <=
                         duration('24h')
+                  testGPUs:
+                    description: |-
+                      testGPUs tests the GPUs under load once the checks pass, if the node is cordoned. It evicts no pod, and leaves out the GPUs that
+                      pods still have. A node that is not tested returns to service all the same.
+                    properties:
+                      duration:
+                        description: duration is how long the GPUs are under load.
+                          The default is 1m.
+                        maxLength: 32
+                        type: string
+                        x-kubernetes-validations:
+                        - message: duration must be from 1s to 4h; write a duration
+                            such as 30s or 10m
+                          rule: duration(self) >= duration('1s') && duration(self)
+                            <= duration('4h')
+                    type: object
                   timeout:
                     description: timeout is how long the node may take to become healthy
                       before the step fails.

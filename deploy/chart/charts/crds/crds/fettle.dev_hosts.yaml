@@ -395,6 +395,169 @@ spec:
                 minItems: 1
                 pattern: ^([1-8][0-9]{3}-[0-9]{2}-[0-9]{2}T([01][0-9]|2[0-3]):[0-5][0-9]:[0-5][0-9](\.[0-9]{1,9})?(Z|[+-]([01][0-9]|2[0-3]):[0-5][0-9])|9[0-9]{3}-[0-9]{2}-[0-9]{2}T([01][0-9]|2[0-3]):[0-5][0-9]:[0-5][0-9](\.[0-9]{1,9})?Z)$
                 type: string
+              gpuTest:
+                description: gpuTest describes the load test. It is absent if the
+                  host has no NVIDIA GPU, or if its agent is older than 0.8.0.
+                properties:
+                  last:
+                    description: last is the result of the latest test.
+                    properties:
+                      gpus:
+                        description: gpus has the result of each GPU. It is empty
+                          if the test could not start.
+                        items:
+                          description: TestedGPU is the result of a load test for
+                            one GPU.
+                          properties:
+                            address:
+                              description: address is the PCI address.
+                              maxLength: 32
+                              type: string
+                            figures:
+                              description: figures are what the test has measured.
+                              properties:
+                                fp32GFLOPS:
+                                  description: fp32GFLOPS is the speed of 32-bit floating-point
+                                    arithmetic.
+                                  format: int32
+                                  maximum: 2147483647
+                                  minimum: -2147483648
+                                  type: integer
+                                fp64GFLOPS:
+                                  description: fp64GFLOPS is the speed of 64-bit floating-point
+                                    arithmetic.
+                                  format: int32
+                                  maximum: 2147483647
+                                  minimum: -2147483648
+                                  type: integer
+                                fromHostMBps:
+                                  description: fromHostMBps is the speed of copies
+                                    from the host in MB/s.
+                                  format: int32
+                                  maximum: 2147483647
+                                  minimum: -2147483648
+                                  type: integer
+                                integerGOPS:
+                                  description: integerGOPS is the speed of 32-bit
+                                    integer arithmetic, in billions of operations
+                                    per second.
+                                  format: int32
+                                  maximum: 2147483647
+                                  minimum: -2147483648
+                                  type: integer
+                                memoryBusGBps:
+                                  description: memoryBusGBps is the limit of that
+                                    speed, from the memory's clock and the width of
+                                    its bus.
+                                  format: int32
+                                  maximum: 2147483647
+                                  minimum: -2147483648
+                                  type: integer
+                                memoryGBps:
+                                  description: memoryGBps is the speed of the memory
+                                    in GB/s, reads and writes together.
+                                  format: int32
+                                  maximum: 2147483647
+                                  minimum: -2147483648
+                                  type: integer
+                                memoryMiB:
+                                  description: memoryMiB is the amount of memory that
+                                    was tested.
+                                  format: int32
+                                  maximum: 2147483647
+                                  minimum: -2147483648
+                                  type: integer
+                                tensorGFLOPS:
+                                  description: tensorGFLOPS is the speed of the tensor
+                                    cores with 16-bit floats.
+                                  format: int32
+                                  maximum: 2147483647
+                                  minimum: -2147483648
+                                  type: integer
+                                toHostMBps:
+                                  description: toHostMBps is the speed of copies to
+                                    the host in MB/s.
+                                  format: int32
+                                  maximum: 2147483647
+                                  minimum: -2147483648
+                                  type: integer
+                                toPeerMBps:
+                                  description: toPeerMBps is the speed of copies to
+                                    the slowest peer in MB/s.
+                                  format: int32
+                                  maximum: 2147483647
+                                  minimum: -2147483648
+                                  type: integer
+                                watts:
+                                  description: watts is the highest power that was
+                                    read during the test.
+                                  format: int32
+                                  maximum: 2147483647
+                                  minimum: -2147483648
+                                  type: integer
+                                wattsLimit:
+                                  description: wattsLimit is the GPU's power limit.
+                                  format: int32
+                                  maximum: 2147483647
+                                  minimum: -2147483648
+                                  type: integer
+                              type: object
+                            message:
+                              description: message explains the reason, or why the
+                                GPU was not tested.
+                              maxLength: 200
+                              type: string
+                            reason:
+                              description: |-
+                                reason is the reason of the fault of a GPU that has failed. A GPU that has passed has the reason GPUUnlikeOthers if a comparison
+                                with other GPUs found a difference.
+                              maxLength: 64
+                              type: string
+                            result:
+                              description: result is Passed, Failed or NotTested.
+                              enum:
+                              - Passed
+                              - Failed
+                              - NotTested
+                              type: string
+                          required:
+                          - address
+                          - result
+                          type: object
+                        maxItems: 32
+                        type: array
+                        x-kubernetes-list-type: atomic
+                      message:
+                        description: message counts the GPUs, and names those that
+                          have not passed.
+                        maxLength: 512
+                        type: string
+                      result:
+                        description: result is Failed if any GPU has failed, Passed
+                          if all have passed, and otherwise NotTested.
+                        enum:
+                        - Passed
+                        - Failed
+                        - NotTested
+                        type: string
+                      time:
+                        description: time is when the test ended.
+                        format: date-time
+                        maxItems: 0
+                        minItems: 1
+                        pattern: ^([1-8][0-9]{3}-[0-9]{2}-[0-9]{2}T([01][0-9]|2[0-3]):[0-5][0-9]:[0-5][0-9](\.[0-9]{1,9})?(Z|[+-]([01][0-9]|2[0-3]):[0-5][0-9])|9[0-9]{3}-[0-9]{2}-[0-9]{2}T([01][0-9]|2[0-3]):[0-5][0-9]:[0-5][0-9](\.[0-9]{1,9})?Z)$
+                        type: string
+                    required:
+                    - message
+                    - result
+                    - time
+                    type: object
+                  unavailable:
+                    description: unavailable is why the agent cannot test any GPU
+                      of this host. It is empty if the agent knows no such reason.
+                    maxLength: 256
+                    type: string
+                type: object
               hardware:
                 description: |-
                   hardware identifies the system, its GPUs and its RDMA cards. As JSON, it takes at most 4 KiB, or 512 bytes for each GPU if
