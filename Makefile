@@ -99,6 +99,11 @@ generate: bin/tools/apiref bin/tools/controller-gen bin/tools/decodable bin/tool
 	go test -count=1 -vet=off ./internal/controller/readiness ./internal/decide/status ./internal/decide/repair ./internal/controller/metrics \
 		./internal/agent/reporter ./internal/decide/breaker ./internal/probes/xid ./test/manual -run PageIs -update
 
+.PHONY: kernels
+kernels: ## Compile the kernels of the GPU load test to PTX, after a change of kernels.cu. Needs micromamba and g++.
+	micromamba --version >/dev/null
+	go test -count=1 -vet=off ./internal/host/nvidia/cuda -run PTXIsCurrent -update
+
 .PHONY: generate-check
 generate-check: bin/nodeagent bin/controller bin/kubectl-fettle bin/tools/apiref bin/tools/controller-gen bin/tools/decodable bin/tools/helm ## Fail if generated files are out of date.
 	tools/generate-check

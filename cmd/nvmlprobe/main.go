@@ -9,32 +9,52 @@
 // manually:
 //
 //	echo sample | nvmlprobe
+//
+// With the argument --cuda, it runs one task with CUDA instead: the check gpu-cuda, or a part of the load test.
 package main
 
 import (
 	"bufio"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"os"
 
+	"github.com/fettle-dev/fettle/internal/host/nvidia/cuda"
 	"github.com/fettle-dev/fettle/internal/host/nvidia/protocol"
 	"github.com/fettle-dev/fettle/internal/host/nvidia/sampler"
 )
 
 func main() {
-	library := sampler.DefaultLibrary
-	if len(os.Args) == 2 {
-		library = os.Args[1]
-	}
-	if len(os.Args) > 2 {
-		fmt.Fprintln(os.Stderr, "usage: nvmlprobe [LIBRARY]")
+	var err error
+	switch {
+	case len(os.Args) == 1:
+		err = serve(sampler.DefaultLibrary, os.Stdin, os.Stdout)
+	case len(os.Args) > 2:
+		fmt.Fprintln(os.Stderr, "usage: nvmlprobe [LIBRARY | "+protocol.CUDAArgument+"]")
 		os.Exit(2)
+	case os.Args[1] == protocol.CUDAArgument:
+		err = runCUDA(os.Stdin, os.Stdout)
+	default:
+		err = serve(os.Args[1], os.Stdin, os.Stdout)
 	}
-	if err := serve(library, os.Stdin, os.Stdout); err != nil {
+	if err != nil {
 		fmt.Fprintln(os.Stderr, "nvmlprobe:", err)
 		os.Exit(1)
 	}
+}
+
+// runCUDA closes its output, because the exit of a process that has used a GPU can hang.
+func runCUDA(in io.Reader, out io.WriteCloser) error {
+	var request protocol.CUDARequest
+	if err := json.NewDecoder(in).Decode(&request); err != nil {
+		return fmt.Errorf("read the request: %w", err)
+	}
+	if err := errors.Join(json.NewEncoder(out).Encode(cuda.Run(request)), out.Close()); err != nil {
+		return fmt.Errorf("write the report: %w", err)
+	}
+	return nil
 }
 
 // serve handles requests until the input ends.

@@ -172,6 +172,9 @@ repairPolicy:
   create: true
   # Fields of single rules by name, because setting spec.rules replaces them all. For example: {runtime: {steps: [{reboot: {}}]}}
   ruleOverrides: {}
+  # Tests the GPUs under load for a minute in the repairs and releases of the rules gpu-broken, gpu-reboot, gpu-driver, gpu-row-remap and
+  # service-reboot.
+  testGPUs: false
   spec:
     # DryRun only counts the nodes that would be repaired. The other modes are Approve and Automatic.
     mode: DryRun
@@ -181,7 +184,7 @@ repairPolicy:
     # The first rule that matches a node applies. If its steps do not work, the node is quarantined.
     rules:
       - name: gpu-broken
-        when: [{reasons: [XidFatal, RowRemapFailed, SRAMThresholdExceeded, GPUMemoryUnrepairable]}]
+        when: [{reasons: [XidFatal, RowRemapFailed, SRAMThresholdExceeded, GPUMemoryUnrepairable, GPUTestFailed]}]
         steps: [{quarantine: {}}]
       - name: gpu-reboot
         when:
@@ -192,7 +195,7 @@ repairPolicy:
         steps: [{reboot: {}}]
       # These also occur while a driver is installed, so the rule waits longer than that takes.
       - name: gpu-driver
-        when: [{reasons: [DriverLibraryMismatch, NVMLFailed, FabricNotReady, InfiniBandDriverMissing], for: 30m}]
+        when: [{reasons: [DriverLibraryMismatch, NVMLFailed, CUDAFailed, FabricNotReady, InfiniBandDriverMissing], for: 30m}]
         steps: [{reboot: {}}]
       # container-runtime stands for the unit that the node uses, such as containerd, crio or rke2-agent.
       - name: runtime
@@ -203,7 +206,7 @@ repairPolicy:
         when:
           - {reasons: [FanFailed, PowerSupplyFailed, GPUOverheating, GPUPowerBrake], for: 5m}
           - {reasons: [InfiniBandFlapping, InfiniBandPortErrors, NVLinkRecovering, NVLinkErrors], for: 5m}
-          - reasons: [NVMeCriticalWarning, TooManyRowsRemapped, ECCErrorsOverLife, XidReplaceAdvised]
+          - reasons: [NVMeCriticalWarning, TooManyRowsRemapped, ECCErrorsOverLife, XidReplaceAdvised, GPUSlow]
         finishJobs: true
         steps: [{quarantine: {}}]
       - name: gpu-row-remap

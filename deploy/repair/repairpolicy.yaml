@@ -23,6 +23,7 @@ spec:
       - RowRemapFailed
       - SRAMThresholdExceeded
       - GPUMemoryUnrepairable
+      - GPUTestFailed
   - name: gpu-reboot
     steps:
     - reboot: {}
@@ -55,6 +56,7 @@ spec:
       reasons:
       - DriverLibraryMismatch
       - NVMLFailed
+      - CUDAFailed
       - FabricNotReady
       - InfiniBandDriverMissing
   - name: runtime
@@ -91,6 +93,7 @@ spec:
       - TooManyRowsRemapped
       - ECCErrorsOverLife
       - XidReplaceAdvised
+      - GPUSlow
   - finishJobs: true
     name: gpu-row-remap
     steps:

@@ -73,6 +73,7 @@ func assemble(o Options, host *hostfs.Root, stateDir string, self fettlev1alpha1
 		p.env.Inventory = inventory.Open(stateDir, host, o.Log)
 		p.env.StateDir = stateDir
 	}
+	p.env.GPUTests = p.newGPUTester(stateDir)
 	p.env.Agent = p.agentState()
 	p.env.APIServerOutage = func(ctx context.Context) bool { return p.cluster.inOutage(ctx) }
 	p.work = p.newWorker(host, self, key)
@@ -104,7 +105,7 @@ func assemble(o Options, host *hostfs.Root, stateDir string, self fettlev1alpha1
 	var counts health.Counts // of the last report
 	p.health = newHealthLoop(healthLoopOptions{
 		scheduled: scheduled, checks: checks, seed: o.NodeName, saved: restored, boot: health.Boot{ID: self.BootID, Age: bootAge()}, log: o.Log,
-		shortages: p.env.Inventory.Shortages,
+		shortages: p.env.Inventory.Shortages, gpuTest: p.env.GPUTests.Status,
 		onReport: func(r health.Report) {
 			p.cluster.setReport(r)
 			p.notifier.setReport(r)
@@ -148,6 +149,7 @@ func assemble(o Options, host *hostfs.Root, stateDir string, self fettlev1alpha1
 
 // buildChecks is catalogue.Build, with evidence for the faults of hardware.
 func (p *components) buildChecks(configured []config.Check) ([]scheduler.Check, []health.Check) {
+	p.env.GPUTests.Configure(GPUTestSettings(configured))
 	scheduled, checks := catalogue.Build(configured, p.env)
 	sources := evidence.Sources{Hardware: p.hardware.Current, KernelLog: p.env.KernelLog, Baselines: p.env.Baselines}
 	for i, s := range scheduled {

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/health"
 	"github.com/fettle-dev/fettle/internal/probes/scheduler"
 )
@@ -43,6 +44,8 @@ type healthLoopOptions struct {
 
 	// shortages, if set, returns the devices that the checks miss.
 	shortages func() []health.Shortage
+	// gpuTest, if set, returns Report.GPUTest. It must return the same pointer until that changes.
+	gpuTest func() *fettlev1alpha1.HostGPUTest
 
 	log *slog.Logger
 	// onReport is called with each report that differs from the previous one.
@@ -193,11 +196,16 @@ func (d *healthLoop) afterUpdate(changed bool) {
 	if d.opts.shortages != nil {
 		shortages = slices.DeleteFunc(health.Effective(d.opts.shortages(), d.opts.checks), d.engine.SilencesShortage)
 	}
-	if changed || !slices.Equal(shortages, d.last.Shortages) {
+	var gpuTest *fettlev1alpha1.HostGPUTest
+	if d.opts.gpuTest != nil {
+		gpuTest = d.opts.gpuTest()
+	}
+	if changed || !slices.Equal(shortages, d.last.Shortages) || gpuTest != d.last.GPUTest {
 		before := d.last
 		d.last = d.engine.Report()
 		d.last.Shortages = shortages
 		d.last.DRA = d.dra
+		d.last.GPUTest = gpuTest
 		if d.opts.waitSaved != nil && slices.ContainsFunc(d.last.Checks, d.isNewFault) {
 			d.opts.waitSaved()
 		}

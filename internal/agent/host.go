@@ -16,6 +16,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/agent/config"
 	"github.com/fettle-dev/fettle/internal/agent/reporter"
 	"github.com/fettle-dev/fettle/internal/backoff"
+	"github.com/fettle-dev/fettle/internal/gputest"
 	"github.com/fettle-dev/fettle/internal/health"
 	"github.com/fettle-dev/fettle/internal/host/hostexec"
 	"github.com/fettle-dev/fettle/internal/host/hostfs"
@@ -65,6 +66,7 @@ func NewProbeEnv(host *hostfs.Root, getenv func(string) string, log *slog.Logger
 	if systemd.RunsOn(host) {
 		env.Systemd = systemd.NewBus(systemd.SocketOf(host, getenv))
 	}
+	env.GPUTests = gputest.New(CommandGPUTests(env))
 	bmc := ipmi.New(host, bmcFallback(host, env.Systemd))
 	env.BMC = bmc
 	return env, func() {
@@ -140,9 +142,7 @@ func (w *runtimeWatch) run(ctx context.Context) {
 			return
 		}
 		now.Detail = stabilizer.Stabilize(now.Detail, time.Now())
-		if work := w.work(); work.State == api.WorkOff {
-			now.WorkOff = work.Reason
-		}
+		now.WorkOff = whyOff(w.work())
 		wait := w.o.Config.Heartbeat.Interval
 		if now.Reachable {
 			failures, wait = 0, backoff.UntilAligned(wait)

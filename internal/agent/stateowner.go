@@ -9,16 +9,17 @@ import (
 
 	"github.com/fettle-dev/fettle/internal/agent/hardware"
 	"github.com/fettle-dev/fettle/internal/agent/statedir"
+	"github.com/fettle-dev/fettle/internal/gputest"
 	"github.com/fettle-dev/fettle/internal/health"
 	"github.com/fettle-dev/fettle/internal/statefile"
 )
 
 const baselinesFile = "baselines.json"
 
-// hostSpecificFiles must not be used on another host: the Lease identities, the check state and the private key.
+// hostSpecificFiles must not be used on another host: the Lease identities, the check state, the GPU tests and the private key.
 // Sharing them is worse than losing them, so a new mainboard counts as another host. All other state files record the
 // host, node, boot or path that they apply to.
-var hostSpecificFiles = []string{"lease-holder.json", healthFile, baselinesFile, "sealing.key"}
+var hostSpecificFiles = []string{"lease-holder.json", healthFile, baselinesFile, gputest.StateFile, "sealing.key"}
 
 // errStateCopied means that the state came from another host, for example in a cloned disk or image.
 var errStateCopied = errors.New("it was copied from another host")

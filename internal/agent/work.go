@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"strings"
+	"time"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
@@ -34,8 +35,14 @@ func (p *components) newWorker(host *hostfs.Root, is fettlev1alpha1.HostAgent, k
 		},
 		OnStatusChange: func() { p.cluster.wakeSyncer() },
 		OnTaskStart:    p.startTask,
-		DropSamples:    p.env.NVIDIA.DropSamples,
-		CheckLag:       p.env.KernelLog.Lag,
+		DropSamples: func() {
+			p.env.NVIDIA.DropSamples()
+			p.env.GPUTests.Forget()
+		},
+		TestGPUs: func(ctx context.Context, id string, duration time.Duration) fettlev1alpha1.GPUTestResult {
+			return p.testGPUs(ctx, id, is.BootID, duration)
+		},
+		CheckLag: p.env.KernelLog.Lag,
 	}
 	if key != nil {
 		o.Key = key
@@ -62,6 +69,14 @@ func (p *components) startTask(ctx context.Context, nodeWright string, task stag
 		resume()
 		p.health.expectRecovery(ctx, reboots) // for the failures that the task itself caused
 	}
+}
+
+// whyOff returns why host work is off, or "".
+func whyOff(w api.Work) string {
+	if w.State == api.WorkOff {
+		return w.Reason
+	}
+	return ""
 }
 
 // workState converts the worker's status to the input of the agent-work check.

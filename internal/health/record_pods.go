@@ -24,8 +24,9 @@ type GPUPods struct {
 	Queried []GPUFault
 	// ByPart has the pods of each GPU, as NAMESPACE/NAME. It is nil if the query has failed.
 	ByPart map[string][]string
-	// Complete is false if a pod has a device whose GPU is unknown.
-	Complete bool
+	// Complete is false if a pod has a device whose GPU is unknown. OnUnknownGPU has those pods.
+	Complete     bool
+	OnUnknownGPU []string
 }
 
 // GPUFaults returns the faults for whose parts the caller should call NotePods.

@@ -203,8 +203,9 @@ type Report struct {
 	Faults []fettlev1alpha1.HostFault
 	// FaultsSince is the result of Record.Since.
 	FaultsSince time.Time
-	// DRA is not set by the Engine.
-	DRA DRA
+	// DRA and GPUTest are not set by the Engine. GPUTest is nil until a check has found an NVIDIA GPU.
+	DRA     DRA
+	GPUTest *fettlev1alpha1.HostGPUTest
 }
 
 // Summary is the overall verdict of all checks.

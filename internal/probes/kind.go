@@ -10,6 +10,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/fettle-dev/fettle/internal/gputest"
 	"github.com/fettle-dev/fettle/internal/health"
 	"github.com/fettle-dev/fettle/internal/host/hostfs"
 	"github.com/fettle-dev/fettle/internal/host/ipmi"
@@ -95,6 +96,8 @@ type Env struct {
 	RecordedUnits UnitLister
 	// NVIDIA provides access to the host's NVIDIA devices and driver.
 	NVIDIA *nvidia.System
+	// GPUTests starts CUDA, and has the results of load tests. It is nil in a recording or a replay.
+	GPUTests *gputest.Tester
 	// BMC reads the host's fan and power sensors. It may be nil.
 	BMC ipmi.Source
 	// Scheduled is true if the checks run repeatedly, so that a probe can leave a slow result to a later run.

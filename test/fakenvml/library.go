@@ -1,7 +1,7 @@
 package fakenvml
 
 import (
-	_ "embed"
+	"embed"
 	"fmt"
 	"os"
 	"os/exec"
@@ -13,8 +13,8 @@ import (
 	"github.com/fettle-dev/fettle/test/programs"
 )
 
-//go:embed library/fakenvml.c
-var source []byte
+//go:embed library
+var sources embed.FS
 
 // Library is a fake libnvidia-ml.so.1 together with the scenario file that defines its responses.
 type Library struct {
@@ -37,17 +37,40 @@ func NewLibrary(t testing.TB, branch int) *Library {
 	return l
 }
 
-// compiled maps each driver branch to the content of its library.
+// AddCUDA puts a fake libcuda.so.1 beside the library. It reads the same scenario.
+func (l *Library) AddCUDA() {
+	l.t.Helper()
+	CompileCUDA(l.t, filepath.Join(l.dir, "libcuda.so.1"))
+}
+
+// build is a source file and the driver branch for which it is compiled.
+type build struct {
+	source, soname string
+	branch         int
+}
+
+// compiled maps each build to the content of its library.
 var compiled sync.Map
 
 // Compile writes the library with the symbols of a driver branch to path. Later calls reuse the compiler's output.
 func Compile(t testing.TB, branch int, path string) {
 	t.Helper()
+	build{"fakenvml.c", "libnvidia-ml.so.1", branch}.write(t, path)
+}
+
+// CompileCUDA writes the fake libcuda to path.
+func CompileCUDA(t testing.TB, path string) {
+	t.Helper()
+	build{"fakecuda.c", "libcuda.so.1", 550}.write(t, path)
+}
+
+func (b build) write(t testing.TB, path string) {
+	t.Helper()
 	programs.NeedsCompiler(t)
-	library, ok := compiled.Load(branch)
+	library, ok := compiled.Load(b)
 	if !ok {
-		library = compile(t, branch)
-		compiled.Store(branch, library)
+		library = b.compile(t)
+		compiled.Store(b, library)
 	}
 	// A running process may have mapped the old file, so it is replaced and not overwritten.
 	if err := os.WriteFile(path+".next", library.([]byte), 0o755); err != nil {
@@ -58,14 +81,14 @@ func Compile(t testing.TB, branch int, path string) {
 	}
 }
 
-func compile(t testing.TB, branch int) []byte {
+func (b build) compile(t testing.TB) []byte {
 	t.Helper()
 	dir := t.TempDir()
-	code, path := filepath.Join(dir, "fakenvml.c"), filepath.Join(dir, "fakenvml.so")
-	if err := os.WriteFile(code, source, 0o600); err != nil {
+	code, path := filepath.Join(dir, "library", b.source), filepath.Join(dir, b.soname)
+	if err := os.CopyFS(dir, sources); err != nil {
 		t.Fatal(err)
 	}
-	compiler := exec.CommandContext(t.Context(), "cc", "-shared", "-fPIC", "-O1", "-Wall", "-Wno-format-truncation", fmt.Sprintf("-DDRIVER=%d", branch), "-Wl,-soname,libnvidia-ml.so.1", "-o", path, code, "-ldl")
+	compiler := exec.CommandContext(t.Context(), "cc", "-shared", "-fPIC", "-O1", "-Wall", "-Wno-format-truncation", fmt.Sprintf("-DDRIVER=%d", b.branch), "-Wl,-Bsymbolic,-soname,"+b.soname, "-o", path, code, "-ldl")
 	if out, err := compiler.CombinedOutput(); err != nil {
 		t.Fatalf("compile the library: %v\n%s", err, out)
 	}

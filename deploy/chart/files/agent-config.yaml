@@ -214,6 +214,9 @@ gpu-processes:
   stuckAfter: duration; from 1s to 24h
 gpu-device-plugin:
   sockets: list
+gpu-cuda:
+gpu-load-test:
+  enforceComparisons: bool
 infiniband:
   ports: int; from 0 to 128
   minRate: int; at least 0
@@ -340,3 +343,5 @@ lvm:
 container-images:
   images: list
   endpoint: string
+gpu-test-schedule:
+  every: duration; at least 0s

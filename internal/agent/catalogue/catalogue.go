@@ -37,11 +37,11 @@ func Kinds() []probes.Kind {
 		kernel.Taints, kernel.Pressure, kernel.MemoryErrors, bmc.Check, kernel.Reboot,
 		kernellog.Kernel, kernellog.Storage, kernellog.Network, xid.Xid, kernellog.Accelerator,
 		gpu.PCI, gpu.Driver, gpu.NVML, gpu.Devices, gpu.Recovery, gpu.Memory, gpu.NVLink, gpu.Fabric, gpu.Clocks, gpu.Temperature, gpu.MIG, gpu.Versions, gpu.Processes, gpu.DevicePlugin,
-		gpu.InfiniBand,
+		gpu.CUDA, gpu.LoadTest, gpu.InfiniBand,
 		runtime.ContainerRuntime, runtime.RuntimeNetwork, runtime.Kubelet, runtime.Sandboxes, runtime.Units,
 		selfcheck.Config, selfcheck.Heartbeat, selfcheck.Work,
 		custom.Exec, custom.HTTP, custom.TCP, custom.File, custom.GRPC, custom.DNS, custom.LogPattern, custom.JournalPattern, custom.FilePattern, cni.Status,
-		storage.NVMe, storage.LVM, runtime.Images,
+		storage.NVMe, storage.LVM, runtime.Images, gpu.Schedule,
 	}
 }
 

@@ -30,7 +30,7 @@ func writerFor(output string) (func(io.Writer, checkReport) error, error) {
 	}
 }
 
-func writeJSON(w io.Writer, p checkReport) error {
+func writeJSON[T any](w io.Writer, p T) error {
 	e := json.NewEncoder(w)
 	e.SetIndent("", "  ")
 	e.SetEscapeHTML(false)

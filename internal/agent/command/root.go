@@ -65,6 +65,7 @@ cuts it short. The help of each command lists its other exit statuses.`,
 		newRunCommand(),
 		newSlurmHealthCheckCommand(),
 		newStatusCommand(),
+		newTestGPUsCommand(),
 		newUninstallCommand(),
 		newVersionCommand(),
 	)

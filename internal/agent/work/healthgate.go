@@ -30,11 +30,11 @@ const (
 // healthGate keeps a NodeWright incomplete after an interrupt until no check is worse than it was before.
 type healthGate struct {
 	file string
-	// wake requests a reconcile pass, and runCheck an early run of a check. Neither blocks.
-	wake     func()
-	runCheck func(check string)
-	log      *slog.Logger
-	started  time.Time
+	// wake requests a reconcile pass, and runChecks early runs of checks. Neither blocks.
+	wake      func()
+	runChecks func(checks []string)
+	log       *slog.Logger
+	started   time.Time
 
 	mu sync.Mutex
 	// baselines has, by NodeWright, the verdicts from before the first interrupt that the host has not recovered from.
@@ -62,8 +62,8 @@ type wait struct {
 	late  bool
 }
 
-func newHealthGate(file string, wake func(), again func(check string), log *slog.Logger) *healthGate {
-	return &healthGate{file: file, wake: wake, runCheck: again, log: log, started: time.Now(), baselines: map[string]map[string]health.Verdict{}, waits: map[string]wait{}, samples: map[string]checkSample{}}
+func newHealthGate(file string, wake func(), again func(checks []string), log *slog.Logger) *healthGate {
+	return &healthGate{file: file, wake: wake, runChecks: again, log: log, started: time.Now(), baselines: map[string]map[string]health.Verdict{}, waits: map[string]wait{}, samples: map[string]checkSample{}}
 }
 
 // load reads the state of an earlier process. If the baselines are unreadable, the gate does not wait.
@@ -205,11 +205,13 @@ func (s *healthGate) evaluate(nodeWright string, done bool, limit time.Duration,
 // mu.
 func (s *healthGate) startWaiting(nodeWright string, ignore []string, limit time.Duration) {
 	s.log.Info("waiting for host health after interrupt", "nodewright", nodeWright, "limit", limit.String())
+	var relevant []string
 	for _, c := range s.report.Checks {
 		if isRelevant(c, ignore) {
-			s.runCheck(c.Name)
+			relevant = append(relevant, c.Name)
 		}
 	}
+	s.runChecks(relevant)
 }
 
 // markRecovered removes the baseline of a NodeWright and ends its wait. The caller holds mu.

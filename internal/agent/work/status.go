@@ -49,6 +49,8 @@ func (w *Worker) buildStatus(hostStatus plan.HostStatus, prev fettlev1alpha1.Hos
 			progress[n.Name] = w.env.runner.Progress(n.Name)
 		}
 		now = w.env.cache.current().Status(hostStatus, w.plan, progress, prev, time.Now())
+		w.reportGPUTest(now.Work)
+		now.Summary = w.env.cache.current().Summary(now)
 		w.verify(now.Work)
 	}
 	if d := w.latestSnapshot(); d.Spec != nil {
@@ -59,20 +61,32 @@ func (w *Worker) buildStatus(hostStatus plan.HostStatus, prev fettlev1alpha1.Hos
 
 // verify adds the evidence for the health gate to completed work, and starts the check runs that it needs.
 func (w *Worker) verify(work []fettlev1alpha1.WorkProgress) {
-	var lag time.Duration
-	if w.o.CheckLag != nil {
-		lag = w.o.CheckLag()
-	}
+	lag := w.checkLag()
 	rerun := w.verifier.annotate(work, w.env.cache.current(), time.Now().Add(lag))
 	if len(rerun) == 0 {
 		return
 	}
-	time.AfterFunc(lag, func() {
-		if w.o.DropSamples != nil {
-			w.o.DropSamples()
-		}
-		for _, check := range rerun {
-			w.o.RunCheck(check)
-		}
-	})
+	w.dropSamples() // a regular run can start just before the timer
+	time.AfterFunc(lag, func() { w.runChecksAfresh(rerun) })
+}
+
+// runChecksAfresh requests runs that see the host as it is now. It does not block.
+func (w *Worker) runChecksAfresh(checks []string) {
+	w.dropSamples()
+	for _, check := range checks {
+		w.o.RunCheck(check)
+	}
+}
+
+func (w *Worker) dropSamples() {
+	if w.o.DropSamples != nil {
+		w.o.DropSamples()
+	}
+}
+
+func (w *Worker) checkLag() time.Duration {
+	if w.o.CheckLag == nil {
+		return 0
+	}
+	return w.o.CheckLag()
 }

@@ -35,6 +35,8 @@ type checkRun struct {
 	settled bool
 }
 
+func (r checkRun) counts(since time.Time) bool { return r.settled && !r.started.Before(since) }
+
 // completion identifies one revision of a NodeWright under one admission.
 type completion struct{ nodeWright, revision, admission string }
 
@@ -60,6 +62,32 @@ func (v *verifier) setRun(check string, run checkRun) (awaited bool) {
 	}
 	v.runs[check] = run
 	return len(v.completed) > 0
+}
+
+// checksOf returns the names of the checks whose kind feeds a condition.
+func (v *verifier) checksOf(condition string) (names []string) {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	for _, c := range v.checks {
+		if c.DefaultCondition == condition && !c.DryRun {
+			names = append(names, c.Name)
+		}
+	}
+	return names
+}
+
+// haveRun reports whether each of the checks has a settled result from a run that started since a time.
+func (v *verifier) haveRun(checks []string, since time.Time) bool {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	return !slices.ContainsFunc(checks, func(name string) bool { return !v.runs[name].counts(since) })
+}
+
+// faults returns a copy of the faults of the latest report.
+func (v *verifier) faults() []fettlev1alpha1.HostFault {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	return slices.Clone(v.report.Faults)
 }
 
 // annotate sets Unverified, Failing and Shortages for work that is complete and whose admission is open. Work that has just completed needs runs that
@@ -115,7 +143,7 @@ func unverified(checks []health.Check, report health.Report, runs map[string]che
 		statuses[conditionType] = fettlev1alpha1.VerificationPending
 	}
 	for _, c := range checks {
-		if run := runs[c.Name]; !c.DryRun && (!run.settled || run.started.Before(since)) {
+		if !c.DryRun && !runs[c.Name].counts(since) {
 			statuses[c.Condition], statuses[health.AggregateType] = fettlev1alpha1.VerificationPending, fettlev1alpha1.VerificationPending
 			for _, narrow := range c.ClosingConditions() {
 				statuses[narrow] = fettlev1alpha1.VerificationPending

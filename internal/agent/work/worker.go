@@ -41,6 +41,8 @@ type Options struct {
 	RunCheck func(check string)
 	// DropSamples discards cached measurements, so that the next check runs see the host as it is now. It may be nil.
 	DropSamples func()
+	// TestGPUs runs the load test of an attempt of a Maintenance. It returns when the GPUs are free again.
+	TestGPUs func(ctx context.Context, id string, duration time.Duration) fettlev1alpha1.GPUTestResult
 	// CheckLag returns how far the input of a check can lag behind the host. It may be nil.
 	CheckLag func() time.Duration
 	// OnTaskStart is passed to runner.Options.
@@ -94,6 +96,8 @@ type Worker struct {
 	env            *runnerEnv
 	plan           plan.Plan
 	drift          driftTracker
+	// gpuTest is the latest load test, or nil.
+	gpuTest *gpuTestRun
 	// replies are sent after the next pass, for the requests that have run.
 	replies []func()
 }
@@ -104,7 +108,7 @@ func New(o Options) *Worker {
 		o: o, wake: make(chan struct{}, 1), requests: make(chan func()), done: make(chan struct{}), changed: make(chan struct{}),
 		revisions: time.Now().UnixNano(), // avoids reusing a revision of an earlier process
 	}
-	w.gate = newHealthGate(filepath.Join(o.Config.StateDir, baselineFile), w.trigger, o.RunCheck, o.Log)
+	w.gate = newHealthGate(filepath.Join(o.Config.StateDir, baselineFile), w.trigger, w.runChecksAfresh, o.Log)
 	w.cause = stopCause{api.WorkIdle, Starting, "the agent has not read its plan yet"}
 	if off, ok := w.offCause(context.Background()); ok {
 		w.cause = off
@@ -119,6 +123,8 @@ const retryInterval = 10 * time.Second
 // Run reconciles until ctx is done. Running steps then continue, and the next agent waits for them.
 func (w *Worker) Run(ctx context.Context) {
 	defer close(w.done)
+	var gpuTests sync.WaitGroup
+	defer gpuTests.Wait()
 	working, stopWork := context.WithCancel(ctx)
 	defer stopWork()
 	if err := (logs.Files{Host: w.o.Host, Logs: w.o.Config.LogRoot}).MakePrivate(); err != nil {
@@ -132,6 +138,7 @@ func (w *Worker) Run(ctx context.Context) {
 		}
 		delivered := w.latestSnapshot()
 		again := w.reconcile(working)
+		w.syncGPUTest(working, &gpuTests)
 		w.publish()
 		w.updateStatus(delivered)
 		w.sendReplies()

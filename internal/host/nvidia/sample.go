@@ -323,7 +323,7 @@ func (m *System) Release(ctx context.Context, duration time.Duration) error {
 	if m.stuckSession() != nil {
 		return ErrStuck
 	}
-	return nil
+	return m.awaitUses(ctx, true)
 }
 
 // yieldTimeout limits the wait for a sample in progress. A hung driver must not block the work that replaces it.
@@ -336,13 +336,15 @@ func (m *System) Yield(ctx context.Context) (done func()) {
 	m.yielded++
 	f := m.pending
 	m.mu.Unlock()
+	ctx, cancel := context.WithTimeout(ctx, yieldTimeout)
+	defer cancel()
 	if f != nil {
 		select {
 		case <-f.done:
 		case <-ctx.Done():
-		case <-time.After(yieldTimeout):
 		}
 	}
+	_ = m.awaitUses(ctx, false) // the work goes on after the timeout
 	m.closeIdle()
 	return func() {
 		m.mu.Lock()

@@ -33,6 +33,7 @@ type System struct {
 	releasedUntil time.Time
 	// yielded counts unfinished Yield calls. While it is positive, no session stays open between samples.
 	yielded int
+	uses    map[*use]bool
 	// resetsExpected holds the checks whose current result asks for a GPU reset.
 	resetsExpected map[string]bool
 
@@ -45,7 +46,7 @@ type System struct {
 // If a container has the host's root without its submounts, the container's own /sys and /proc are used. They show the
 // same devices.
 func New(host *hostfs.Root, getenv func(string) string) *System {
-	m := &System{host: host, kernel: host, getenv: getenv, resetsExpected: map[string]bool{}}
+	m := &System{host: host, kernel: host, getenv: getenv, resetsExpected: map[string]bool{}, uses: map[*use]bool{}}
 	if _, err := host.Stat("/sys/bus"); err != nil {
 		if own, err := host.OpenProcessRoot(); err == nil {
 			m.processRoot, m.kernel = own, own

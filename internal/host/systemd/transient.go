@@ -58,15 +58,15 @@ func (b *Bus) Try(ctx context.Context, name string, argv ...string) (Result, err
 	return Result{Succeeded: true, Reason: "success"}, nil
 }
 
-// waitStopped polls until the unit has stopped.
+// waitStopped polls until the unit has stopped. It polls less often the longer that takes, because a command can run for hours.
 func (b *Bus) waitStopped(ctx context.Context, name string) (Run, error) {
 	delays := backoff.Doubling(time.Millisecond, 50*time.Millisecond)
-	for {
+	for start := time.Now(); ; {
 		run, err := b.Run(ctx, name)
 		if err != nil || run.Finished() {
 			return run, err
 		}
-		if !backoff.Sleep(ctx, delays.Step()) {
+		if !backoff.Sleep(ctx, max(delays.Step(), min(time.Since(start)/20, time.Second))) {
 			return Run{}, ctx.Err()
 		}
 	}

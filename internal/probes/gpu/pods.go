@@ -46,7 +46,7 @@ func ListPods(ctx context.Context, env probes.Env, hardware *fettlev1alpha1.Host
 		_, known := gpuOf(d)
 		return !known && (d.isGPU || d.IsNVIDIA)
 	})
-	found := health.GPUPods{ByPart: map[string][]string{}, Complete: len(onUnknownGPU) == 0}
+	found := health.GPUPods{ByPart: map[string][]string{}, Complete: len(onUnknownGPU) == 0, OnUnknownGPU: onUnknownGPU}
 	for _, subject := range subjects {
 		named := parts.Named(hardware, []string{subject})
 		found.ByPart[subject] = podsWith(response, func(d device) bool {

@@ -178,6 +178,18 @@ int nvmlDeviceGetPciInfo_v3(device *d, pci *p) {
 	return SUCCESS;
 }
 
+int nvmlDeviceGetEnforcedPowerLimit(device *d, unsigned *milliwatts) {
+	ENTER(d);
+	NUMBER(d, "power.limit", milliwatts);
+	return SUCCESS;
+}
+
+int nvmlDeviceGetPowerUsage(device *d, unsigned *milliwatts) {
+	ENTER(d);
+	NUMBER(d, "power", milliwatts);
+	return SUCCESS;
+}
+
 int nvmlDeviceGetUUID(device *d, char *uuid, unsigned length) {
 	char made[64];
 	ENTER(d);

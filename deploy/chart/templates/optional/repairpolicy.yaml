@@ -10,6 +10,9 @@
 {{- $_ := set $spec "quarantine" (mergeOverwrite (dict "drain" true "autoRelease" true) ($spec.quarantine | default dict)) }}
 {{- range $rule := $spec.rules }}
   {{- range $key, $value := get $overrides (toString .name) | default dict }}{{ $_ := set $rule $key $value }}{{ end }}
+  {{- if and $.Values.repairPolicy.testGPUs (has $rule.name (list "gpu-broken" "gpu-reboot" "gpu-driver" "gpu-row-remap" "service-reboot")) }}
+    {{- $_ := set $rule "verify" (merge (deepCopy ($rule.verify | default dict)) (dict "testGPUs" dict)) }}
+  {{- end }}
 {{- end }}
 {{- /* "paused: false" would let an upgrade or a sync end a pause. */}}
 {{- if not $spec.paused }}{{ $spec = omit $spec "paused" }}{{ end }}

@@ -53,6 +53,7 @@ var Reasons = reasons.Table{
 	{Name: ImagePullFailed, Severity: reasons.Degraded, Description: "the image of a package could not be pulled", Action: "see the message of the package"},
 	{Name: PullingImage, Severity: reasons.Info, Description: "the agent pulls and validates an image before the node is drained", Action: "wait"},
 	{Name: CheckingPackages, Severity: reasons.Info, Description: "the packages were applied before the host became this Node, as on a cloned disk, so their checks run again", Action: "wait; if the checks cannot run, the message has the error"},
+	{Name: fettlev1alpha1.ReasonTestingGPUs, Severity: reasons.Info, Description: "the agent tests the GPUs under load", Action: "wait"},
 	{Name: PackageInvalid, Severity: reasons.Fatal, Description: "the image is not a valid package, or its configMap lacks a file, so the node is not drained", Action: "correct the image or the NodeWright as described in the message"},
 	{Name: RebootInhibited, Severity: reasons.Degraded, Description: "another program blocks shutdowns; the message names it", Action: "wait for that program, or stop it"},
 	{Name: LimitExceeded, Severity: reasons.Fatal, Description: "an interrupt failed and has no retries left", Action: "fix the cause", Command: reasons.Plugin.Run("after that", "retry NAME")},

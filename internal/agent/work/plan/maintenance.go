@@ -35,6 +35,16 @@ func (o CachedSpec) HasCommandlessMaintenance() bool {
 	})
 }
 
+// WantedGPUTest returns the load test that may run now and the ID of its attempt, or nil.
+func (o CachedSpec) WantedGPUTest() (id string, _ *fettlev1alpha1.GPUTest) {
+	for _, w := range o.Work {
+		if m := w.Planned.Maintenance; w.isMaintenance() && w.admissionOpen() && m != nil && m.TestGPUs != nil {
+			return string(w.Planned.UID), m.TestGPUs
+		}
+	}
+	return "", nil
+}
+
 // compileMaintenance compiles a step of a Maintenance. It waits for no other work, and each of its tasks runs once.
 func (c *compiler) compileMaintenance(w WorkItem, node string, p Progress) NodeWright {
 	n := NodeWright{Name: w.Planned.NodeWright, Work: execute.Work{NodeWright: w.Planned.NodeWright}}

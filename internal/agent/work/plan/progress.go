@@ -63,7 +63,7 @@ func (o CachedSpec) Status(hostStatus HostStatus, plan Plan, progress map[string
 		}
 		out.Work = append(out.Work, p)
 	}
-	out.Summary = o.summary(out)
+	out.Summary = o.Summary(out)
 	return out
 }
 
@@ -73,8 +73,8 @@ var summaries = []v1alpha1.Status{
 	v1alpha1.StatusPaused, v1alpha1.StatusWaiting, v1alpha1.StatusDisabled, v1alpha1.StatusComplete,
 }
 
-// summary returns one word for all work on the host.
-func (o CachedSpec) summary(s fettlev1alpha1.HostWorkStatus) string {
+// Summary returns one word for all work on the host.
+func (o CachedSpec) Summary(s fettlev1alpha1.HostWorkStatus) string {
 	present := map[v1alpha1.Status]bool{v1alpha1.StatusBlocked: s.Reason != ""}
 	for _, p := range s.Work {
 		status := p.Status
