@@ -134,6 +134,12 @@ govulncheck: bin/tools/govulncheck ## Report known vulnerabilities in code that 
 include tools/test.mk
 include tools/dist.mk
 
+.PHONY: test-gpu bin/test-gpu
+test-gpu: bin/nodeagent bin/nvmlprobe bin/test-gpu ## Test the checks and the load test on this host's idle NVIDIA GPUs, and write bin/gpu-report.txt. Needs root; takes about five minutes.
+	bin/test-gpu --report=bin/gpu-report.txt
+bin/test-gpu:
+	go build -ldflags='-s -w' -o $@ ./test/gpu
+
 .PHONY: bench-agent
 bench-agent: build controlplane ## Measure the agent's resource usage against an idle binary with the same libraries. Needs root on Debian; MINUTES=3; REFERENCE=path/to/another/nodeagent.
 	@tools/prepare

@@ -34,7 +34,7 @@ type Request struct {
 	Faults func(ctx context.Context) []fettlev1alpha1.HostFault
 	// Progress receives a description of each stage, with its expected time or 0. It may be nil.
 	Progress func(stage string, takes time.Duration)
-	// Plant is for testing the test.
+	// Plant is for testing the test. It applies to the first GPU.
 	Plant protocol.Plant
 }
 
@@ -219,9 +219,12 @@ func usersOf(devices []protocol.Device, pods map[string][]string) map[string]str
 func (t *Tester) putUnderLoad(ctx context.Context, cuda nvidia.CUDAInstallation, gpus []*gpu, r Request) {
 	seed := rand.Uint32()
 	var all sync.WaitGroup
-	for _, g := range gpus {
+	for i, g := range gpus {
 		all.Go(func() {
-			request := protocol.CUDARequest{Task: protocol.TaskLoad, GPUs: []string{g.UUID}, Duration: r.Duration, Seed: seed, Plant: r.Plant}
+			request := protocol.CUDARequest{Task: protocol.TaskLoad, GPUs: []string{g.UUID}, Duration: r.Duration, Seed: seed}
+			if i == 0 {
+				request.Plant = r.Plant
+			}
 			g.record(t.launch(ctx, cuda, request, r.Duration+3*t.o.HangAfter))
 		})
 	}

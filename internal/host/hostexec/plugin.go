@@ -52,8 +52,7 @@ func (p Plugin) RunOnHost(ctx context.Context, host *hostfs.Root, bus *systemd.B
 	if err != nil {
 		return subprocess.Outcome{}, err
 	}
-	_ = os.Mkdir(writableRunDir(host), 0o755) // missing only if no agent has run; the next call reports a failure
-	dir, err := os.MkdirTemp(writableRunDir(host), "plugin-")
+	dir, err := makeExchangeDir(host, "plugin-")
 	if err != nil {
 		return subprocess.Outcome{}, err
 	}

@@ -50,7 +50,7 @@ func Run(ctx context.Context, host *hostfs.Root, bus *systemd.Bus, s subprocess.
 // runService exchanges all data through files that only root can read. Any user can read the properties of a unit, and
 // SELinux rejects pipes that are passed over D-Bus.
 func runService(ctx context.Context, host *hostfs.Root, bus *systemd.Bus, s subprocess.Spec) (subprocess.Outcome, error) {
-	dir, err := os.MkdirTemp(writableRunDir(host), "command-")
+	dir, err := makeExchangeDir(host, "command-")
 	if err != nil {
 		return subprocess.Outcome{}, err
 	}
@@ -79,6 +79,12 @@ func serveIfInvokedWith(argument string, serve func(socketPath string) error) {
 		os.Exit(1)
 	}
 	os.Exit(0)
+}
+
+// makeExchangeDir creates a private directory in runDir, which is missing if no agent has its socket there.
+func makeExchangeDir(host *hostfs.Root, prefix string) (string, error) {
+	_ = os.Mkdir(writableRunDir(host), 0o755) // the next call reports a failure
+	return os.MkdirTemp(writableRunDir(host), prefix)
 }
 
 // writableRunDir prefers this process's own mount of the host's runDir to the one below the read-only root.

@@ -19,10 +19,10 @@
 
 typedef unsigned u32;
 typedef unsigned long long u64;
-enum { MULTIPROCESSORS = 4, THREADS = 256, FREE_MEMORY = 1 << 20, OUT_OF_MEMORY = 2, NO_DEVICE = 100, NOT_ENABLED = 705, UNKNOWN = 999 };
+enum { MULTIPROCESSORS = 4, THREADS = 256, FREE_MEMORY = 1 << 20, OUT_OF_MEMORY = 2, NO_DEVICE = 100, ILLEGAL_ADDRESS = 700, NOT_ENABLED = 705, UNKNOWN = 999 };
 
 static device *visible[MAX_DEVICES], *current;
-static int count_visible, peer_access[MAX_DEVICES][MAX_DEVICES];
+static int sticky_error, count_visible, peer_access[MAX_DEVICES][MAX_DEVICES];
 static double milliseconds;
 
 static int is(const device *d, const char *key, const char *value) { return of(d, key) && !strcmp(of(d, key), value); }
@@ -60,6 +60,7 @@ int cuDeviceGetUuid(unsigned char *bytes, int ordinal) {
 int cuDeviceGetAttribute(int *value, int attribute, int ordinal) {
 	int capability = number(visible[ordinal], "cuda.capability", 90);
 	switch (attribute) {
+	case 13: return *value = 1980000, SUCCESS;
 	case 16: return *value = MULTIPROCESSORS, SUCCESS;
 	case 18: return *value = number(visible[ordinal], "cuda.integrated", 0), SUCCESS;
 	case 36: return *value = 2619000, SUCCESS;
@@ -93,6 +94,8 @@ int cuEventSynchronize(double *event) {
 	ENTER(current);
 	return usleep(1000), SUCCESS;
 }
+
+int cuCtxSynchronize(void) { return usleep(1000), sticky_error; }
 
 int cuMemGetInfo_v2(u64 *free, u64 *total) { return *free = *total = FREE_MEMORY, SUCCESS; }
 
@@ -186,7 +189,9 @@ static void calculate(const char *kernel, u32 blocks, u32 seed, u32 rounds, u32 
 int cuLaunchKernel(const char *kernel, u32 blocks, u32 y, u32 z, u32 threads, u32 threads_y, u32 threads_z, u32 shared, void *stream, void **p, void **extra) {
 	double speed = 1 - number(current, "cuda.slow", 0) / 100.0;
 	ENTER(current);
-	if (strcmp(kernel, "sweep")) {
+	if (!strcmp(kernel, "illegal")) {
+		sticky_error = ILLEGAL_ADDRESS;
+	} else if (strcmp(kernel, "sweep")) {
 		calculate(kernel, blocks, *(u32 *)p[0], *(u32 *)p[1], *(u32 *)p[2], *(u64 **)p[3]);
 		milliseconds += (double)blocks * threads * *(u32 *)p[1] * 4096 / 50e9 / speed;
 	} else {
