@@ -23,6 +23,7 @@ import (
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/agent/kubeclient"
 	"github.com/fettle-dev/fettle/internal/health"
+	"github.com/fettle-dev/fettle/internal/probes/gpu"
 )
 
 type agent struct {
@@ -58,6 +59,7 @@ type agent struct {
 	silenced     map[string]bool            // true for a check whose faults are all silenced
 	faults       health.Record
 	gpuPods      map[string][]string // by the GPU's address
+	gpuTests     gpuTests
 	dra          health.DRA
 	workOff      string
 	unpublished  bool // the conditions have changes that are not published yet
@@ -82,6 +84,7 @@ func newAgent(f *Fleet, i int) *agent {
 	a.flipped = map[string]metav1.Time{}
 	a.silenced = map[string]bool{}
 	a.gpuPods = map[string][]string{}
+	a.gpuTests.weak = map[string]bool{}
 	a.engineChecks = map[string]*health.Check{}
 	a.name = a.node().Name
 	a.id = a.name + "-simulated"
@@ -91,6 +94,10 @@ func newAgent(f *Fleet, i int) *agent {
 	}
 	for _, condition := range f.opts.Conditions {
 		a.set(condition)
+	}
+	if f.opts.GPUTestSchedule != nil {
+		a.set(Condition{Type: gpu.Schedule.Condition, Status: corev1.ConditionTrue})
+		a.checks = a.recordFaults()
 	}
 	return a
 }
@@ -333,7 +340,7 @@ func (a *agent) onHost(ctx context.Context) error {
 		}
 	}
 	if host != nil && slices.ContainsFunc(host.Status.Faults, host.Releases) {
-		return a.changeLocked(ctx, func() { a.faults.Release(host.Releases, time.Now()) })
+		return a.changeLocked(ctx, func() { a.release(host.Releases) })
 	}
 	if host == nil || a.writesSuspended() || a.hasOwnStatus(host) {
 		return nil

@@ -21,20 +21,23 @@ func (f *Fleet) SetCheck(ctx context.Context, i int, check fettlev1alpha1.HostCh
 	if check.Status == "" {
 		check.Status = string(health.Fatal)
 	}
-	return f.agents[i].changeChecks(ctx, func(checks []fettlev1alpha1.HostCheck) []fettlev1alpha1.HostCheck {
-		at, found := slices.BinarySearchFunc(checks, check.Check, func(c fettlev1alpha1.HostCheck, name string) int { return strings.Compare(c.Check, name) })
-		switch {
-		case !check.Since.IsZero():
-		case found && checks[at].Status == check.Status && checks[at].Reason == check.Reason:
-			check.Since = checks[at].Since
-		default:
-			check.Since = seconds(time.Now())
-		}
-		if found {
-			return slices.Replace(checks, at, at+1, check)
-		}
-		return slices.Insert(checks, at, check)
-	})
+	return f.agents[i].changeChecks(ctx, func(checks []fettlev1alpha1.HostCheck) []fettlev1alpha1.HostCheck { return withCheck(checks, check) })
+}
+
+// withCheck adds a check to a sorted list, or replaces it there.
+func withCheck(checks []fettlev1alpha1.HostCheck, check fettlev1alpha1.HostCheck) []fettlev1alpha1.HostCheck {
+	at, found := slices.BinarySearchFunc(checks, check.Check, func(c fettlev1alpha1.HostCheck, name string) int { return strings.Compare(c.Check, name) })
+	switch {
+	case !check.Since.IsZero():
+	case found && checks[at].Status == check.Status && checks[at].Reason == check.Reason:
+		check.Since = checks[at].Since
+	default:
+		check.Since = seconds(time.Now())
+	}
+	if found {
+		return slices.Replace(checks, at, at+1, check)
+	}
+	return slices.Insert(checks, at, check)
 }
 
 // ClearCheck makes a check of node i pass again. As in the real agent, a fault that outlives a reboot stays open.

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/gputest"
 	"github.com/fettle-dev/fettle/internal/health"
 	"github.com/fettle-dev/fettle/internal/probes"
 )
@@ -28,6 +29,7 @@ func stateOf(c fettlev1alpha1.HostCheck) health.CheckState {
 // recordFaults passes what the checks find through the real agent's record, and returns the checks to publish. a.mu must be held.
 func (a *agent) recordFaults() (published []fettlev1alpha1.HostCheck) {
 	now := time.Now()
+	a.runGPUTestChecks()
 	a.faults.Boot(a.bootIDLocked(), now)
 	a.faults.SetHardware(a.hardware.DeepCopy(), now)
 	for _, engine := range a.engineChecks {
@@ -39,6 +41,10 @@ func (a *agent) recordFaults() (published []fettlev1alpha1.HostCheck) {
 			c = a.found[i]
 		}
 		found := stateOf(c)
+		if c.Reason == gputest.ReasonFailed {
+			found.Remembered = true
+			found.Occurrences = health.NewOccurrences(a.failureTimes())
+		}
 		state := found
 		a.faults.EndSilenced(engine, now)
 		state.Result = a.faults.Filter(engine, found.Result, now)
@@ -88,7 +94,7 @@ func (a *agent) runChecksAfterGrace(ctx context.Context) {
 // ClearFaults does on node i what `nodeagent clear-faults` does.
 func (f *Fleet) ClearFaults(ctx context.Context, i int) error {
 	a := f.agents[i]
-	return a.change(ctx, func() { a.faults.Release(func(fettlev1alpha1.HostFault) bool { return true }, time.Now()) })
+	return a.change(ctx, func() { a.release(func(fettlev1alpha1.HostFault) bool { return true }) })
 }
 
 // SetDRADriver sets the driver through which node i offers its GPUs. With "", its driver stops.

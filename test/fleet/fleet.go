@@ -3,7 +3,7 @@
 // A simulated agent makes the same writes as a real one, at the same times. It applies its conditions with one
 // server-side apply per change, and renews its Lease at an interval. It writes its Host status on change, and when the
 // controller has set it to Unknown. It runs no checks: the test sets its conditions and failing checks. It runs its HostWork with the real
-// stage machine, but each stage only waits. The nodes have no kubelet except for reporting reboots, so a controller
+// stage machine, but each stage, and a load test of the GPUs, only waits. The nodes have no kubelet except for reporting reboots, so a controller
 // manager marks them NotReady.
 package fleet
 
@@ -46,6 +46,8 @@ type Options struct {
 	// GPUs is the number of GPUs, and of RDMA cards, in each Host. If it is set, the default conditions include those for hardware,
 	// and failing checks feed all conditions as in the real agent; see Failure. Otherwise they feed only fettle.dev/Healthy.
 	GPUs int
+	// GPUTestSchedule gives every agent that check, and its condition. It needs GPUs, and may be nil.
+	GPUTestSchedule *GPUTestSchedule
 	// NoLeases disables Leases, so that their cost can be measured separately.
 	NoLeases bool
 	// SkipsHeartbeats makes an agent renew its Lease only after it has started, and for RenewLeases. The controller then needs

@@ -148,6 +148,7 @@ func (a *agent) hostStatus() fettlev1alpha1.HostStatus {
 		Hardware:  a.hardware,
 		WorkOff:   a.workOff,
 		Faults:    a.faults.List(),
+		GPUTest:   a.gpuTestStatus(),
 		DRADriver: a.dra.Offering, StoppedDRADriver: a.dra.Stopped,
 	}
 	status.FaultsSince = new(seconds(cmp.Or(a.faults.Since(len(status.Faults)), a.started)))

@@ -73,6 +73,7 @@ type worker struct {
 	boot       string                // the boot that states describes
 	states     map[string]*workState // by NodeWright name
 	retired    map[string]*workState // the last state of each NodeWright that has left the spec
+	gpuTest    *gpuTestRun           // nil unless the spec has a load test
 	target     *fettlev1alpha1.HostWork
 	reported   fettlev1alpha1.HostWorkStatus
 	reportedAt time.Time // time of the last status write
@@ -130,6 +131,7 @@ func (w *worker) reconcile(ctx context.Context) time.Time {
 		hostPlan = w.compile(now)
 	}
 	w.spec = w.spec.MarkComplete(hostPlan)
+	next = earliest(next, w.syncGPUTest(ctx, now))
 	next = earliest(next, w.reportStatus(ctx, hostPlan, now), w.spec.NextExpiry(now))
 	if w.checked.After(now) {
 		next = earliest(next, w.checked)
@@ -280,6 +282,8 @@ func (w *worker) reportStatus(ctx context.Context, hostPlan plan.Plan, now time.
 		progress[name] = d.progress()
 	}
 	status := w.spec.Status(plan.HostStatus{BootID: w.boot}, hostPlan, progress, w.reported, now)
+	w.reportGPUTest(status.Work)
+	status.Summary = w.spec.Summary(status)
 	w.addEvidence(status.Work)
 	w.addDigests(status.Work)
 	if w.opts.EditsStatus != nil {
