@@ -40,6 +40,9 @@ func (t *Tester) launch(ctx context.Context, cuda nvidia.CUDAInstallation, reque
 		outcome = t.runInUnit(limited, cuda.Probe, request)
 	} else {
 		request.Caller = "/proc/" + strconv.Itoa(os.Getpid())
+		if request.DeviceDir != "" {
+			request.DeviceDir = t.o.Host.Path(request.DeviceDir)
+		}
 		outcome = subprocess.Run(limited, command(request, cuda.Probe))
 	}
 	var report protocol.CUDAReport

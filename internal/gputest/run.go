@@ -234,12 +234,9 @@ func (t *Tester) putUnderLoad(ctx context.Context, cuda nvidia.CUDAInstallation,
 // copyBetween copies between all pairs of GPUs. A failure ends its process, so another continues with the next pair. A failure of the set-up,
 // or the end of the time, ends all copies.
 func (t *Tester) copyBetween(ctx context.Context, cuda nvidia.CUDAInstallation, gpus []*gpu) (done []peerCopy) {
-	request := protocol.CUDARequest{Task: protocol.TaskPeers}
-	for from, g := range gpus {
+	request := protocol.CUDARequest{Task: protocol.TaskPeers, Pairs: allPairs(len(gpus))}
+	for _, g := range gpus {
 		request.GPUs = append(request.GPUs, g.UUID)
-		for distance := 1; distance < len(gpus); distance++ {
-			request.Pairs = append(request.Pairs, protocol.Pair{From: from, To: (from + distance) % len(gpus)})
-		}
 	}
 	limit := 3 * t.o.HangAfter
 	for start := time.Now(); len(request.Pairs) > 0; {
@@ -261,4 +258,14 @@ func (t *Tester) copyBetween(ctx context.Context, cuda nvidia.CUDAInstallation, 
 		}
 	}
 	return done
+}
+
+// allPairs returns the ordered pairs of n GPUs. It starts with a ring, so that each GPU has met two peers early.
+func allPairs(n int) (pairs []protocol.Pair) {
+	for distance := 1; distance < n; distance++ {
+		for from := range n {
+			pairs = append(pairs, protocol.Pair{From: from, To: (from + distance) % n})
+		}
+	}
+	return pairs
 }

@@ -32,16 +32,19 @@ type GPUs struct {
 	log        *fakenvml.KernelLog
 	installed  []GPU // in the order of the driver's indexes
 	lastSerial int
+	// weak has the GPUs that fail under load, in every boot.
+	weak map[GPU]bool
 }
 
 func newGPUs(t testing.TB, n *Node, number int) *GPUs {
 	t.Helper()
 	host := fakenvml.NewHost(t)
-	g := &GPUs{node: n, host: host, log: host.NewKernelLog(), lastSerial: 1654922000000 + 100*number}
+	g := &GPUs{node: n, host: host, log: host.NewKernelLog(), lastSerial: 1654922000000 + 100*number, weak: map[GPU]bool{}}
 	for _, address := range fakenvml.EightGPUs {
 		g.Install(address)
 	}
 	fakenvml.Compile(t, driverBranch, filepath.Join(host.Dir, "driver/libnvidia-ml.so.1"))
+	fakenvml.CompileCUDA(t, filepath.Join(host.Dir, "driver/libcuda.so.1"))
 	return g
 }
 
@@ -64,11 +67,29 @@ func (g *GPUs) Install(address string) GPU {
 	return gpu
 }
 
+// InstallWeak is Install for a GPU that passes every check, but calculates wrongly under load.
+func (g *GPUs) InstallWeak(address string) GPU {
+	gpu := g.Install(address)
+	g.weak[gpu] = true
+	g.writeDriver()
+	return gpu
+}
+
+// Remove takes a GPU out of a node that is switched off.
+func (g *GPUs) Remove(gpu GPU) {
+	g.installed = slices.DeleteFunc(g.installed, func(other GPU) bool { return other == gpu })
+	g.host.RemovePCI(gpu.Address)
+	g.writeDriver()
+}
+
 func (g *GPUs) writeDriver() {
 	var addresses, identities []string
 	for i, gpu := range g.installed {
 		addresses = append(addresses, gpu.Address)
 		identities = append(identities, fmt.Sprintf("%d.serial %s", i, gpu.Serial), fmt.Sprintf("%d.uuid %s", i, gpu.UUID))
+		if g.weak[gpu] {
+			identities = append(identities, fmt.Sprintf("%d.cuda.wrong fp32", i))
+		}
 	}
 	g.host.UnloadDriver()
 	g.host.LoadDriver(driverVersion)
@@ -83,9 +104,7 @@ func (g *GPUs) Lose(ctx context.Context, gpu GPU) error {
 // Destroy is Lose for a GPU that no boot finds again.
 func (g *GPUs) Destroy(ctx context.Context, gpu GPU) error {
 	index := slices.Index(g.installed, gpu)
-	g.installed = slices.Delete(g.installed, index, index+1)
-	g.host.RemovePCI(gpu.Address)
-	g.writeDriver()
+	g.Remove(gpu)
 	return g.lose(ctx, gpu, index)
 }
 

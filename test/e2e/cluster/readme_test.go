@@ -40,6 +40,12 @@ func cleanInstall(c cluster) {
 	if hosts := c.run("kubectl get hosts --no-headers"); strings.Count(hosts, "Healthy")+strings.Count(hosts, "Degraded") != len(c.Nodes) {
 		c.t.Errorf("kubectl get hosts printed:\n%s", hosts)
 	}
+	// The agent's pod has the host's systemd start CUDA.
+	for _, n := range c.Nodes {
+		if n.GPUs != nil {
+			c.expect(c.startsCUDA(n))
+		}
+	}
 	// The preflight starts a unit on the node from inside the pod, and exits with an error if anything is missing.
 	c.run("kubectl exec --namespace=" + namespace + " daemonset/nodeagent -- /usr/bin/nodeagent preflight")
 

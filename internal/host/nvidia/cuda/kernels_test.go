@@ -44,7 +44,7 @@ func TestPTXSuitsDriver535(t *testing.T) {
 }
 
 func TestPTXAssemblesForEveryModel(t *testing.T) {
-	tools := conda.ForTest(t, "cuda-nvcc-tools=13.3.33")
+	tools := conda.ForTest(t, "cuda-nvcc-tools=13.2.51")
 	for model, architecture := range map[string]string{
 		"T4": "sm_75", "A100": "sm_80", "A10": "sm_86", "L4": "sm_89", "H100": "sm_90", "B200": "sm_100", "B300": "sm_103", "RTX PRO 6000": "sm_120",
 	} {
