@@ -27,12 +27,15 @@ func Table(r *fettlev1alpha1.GPUTestResult) string {
 	table.WriteString("GPU\tRESULT\tMEMORY\tHOST IN/OUT\tPEER\tINT/FP32/FP64/TENSOR\tWATTS\tDETAIL\n")
 	for _, g := range r.GPUs {
 		f := g.Figures
-		fmt.Fprintf(&table, "%s\t%s\t%s\t%s\t%s\t%s\t%s\t%s\n", g.Address, g.Result, figures(1, " GB/s", f.MemoryGBps),
+		fmt.Fprintf(&table, "%s\t%s\t%s\t%s\t%s\t%s\t%s\t%s\n", cell(g.Address), g.Result, figures(1, " GB/s", f.MemoryGBps),
 			figures(1000, " GB/s", f.FromHostMBps, f.ToHostMBps), figures(1000, " GB/s", f.ToPeerMBps),
-			figures(1000, " TOPS", f.IntegerGOPS, f.FP32GFLOPS, f.FP64GFLOPS, f.TensorGFLOPS), figures(1, "", f.Watts), g.Message)
+			figures(1000, " TOPS", f.IntegerGOPS, f.FP32GFLOPS, f.FP64GFLOPS, f.TensorGFLOPS), figures(1, "", f.Watts), cell(g.Message))
 	}
 	return table.String() + "\n"
 }
+
+// cell keeps a node's text from starting another column or row.
+func cell(s string) string { return strings.Join(strings.Fields(s), " ") }
 
 // figures joins values in a unit that is divisor times theirs. A value that was not measured is a dash.
 func figures(divisor float64, unit string, values ...int32) string {

@@ -49,6 +49,8 @@ func TestErrorsAreOneLineWithAnExitCode(t *testing.T) {
 		{"why pod/a", 64, "neither a node nor nodewright/NAME"},
 		{"wait nodewright/", 64, "neither a node nor nodewright/NAME"},
 		{"reboot a --reason=r", 1, "no cluster is configured"},
+		{"test a --reason=r --duration=5h", 64, "--duration must be from 1s to 4h"},
+		{"reboot a --reason=r --duration=1m", 64, "unknown flag"},
 		{"reboot a", 64, "--reason is required"},
 		{"hold a --reason=" + strings.Repeat("x", 513), 64, "at most 512 characters"},
 		{"reboot --reason=r --selector=", 64, "select the nodes by name, or with -l"},

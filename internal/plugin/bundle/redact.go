@@ -118,7 +118,7 @@ func (r *redactor) messages(value any) {
 	walk(value, func(parent map[string]any, key string) {
 		switch content := parent[key].(type) {
 		case string:
-			if key == "message" || key == "note" || key == "summary" || key == "reason" || key == fleet.NoteAnnotation {
+			if key == "message" || key == "note" || key == "summary" || key == "reason" || key == "unavailable" || key == fleet.NoteAnnotation {
 				parent[key] = r.text(content)
 			}
 			if slices.Contains(recordAnnotations, key) {

@@ -13,6 +13,13 @@ func TestConfigOfAMaintenanceStepIsRemoved(t *testing.T) {
 	}
 }
 
+func TestCausesOfAGPUTestAreRedacted(t *testing.T) {
+	test := map[string]any{"unavailable": "token=hunter2", "last": map[string]any{"gpus": []any{map[string]any{"message": "token=hunter2"}}}}
+	if new(redactor).messages(test); strings.Contains(fmt.Sprint(test), "hunter2") {
+		t.Errorf("got %v", test)
+	}
+}
+
 func TestText(t *testing.T) {
 	var r redactor
 	r.hide("a long value\n  second line\ntrue")

@@ -33,10 +33,10 @@ func isAboutPackages(reason string) bool {
 
 // AgentCommandFor returns the agent's command for the reason of a check, or no arguments if there is none.
 func AgentCommandFor(c *fettlev1alpha1.HostCheck) (when string, args []string) {
-	if isAboutPackages(c.Reason) {
+	command := builtin.Reason(c.Reason).Command
+	if isAboutPackages(c.Reason) || command.Program != reasons.Agent {
 		return "", nil
 	}
-	command := builtin.Reason(c.Reason).Command
 	args = strings.Fields(command.Args)
 	if i := slices.Index(args, reasons.CheckArg); i >= 0 {
 		args[i] = c.Check

@@ -254,6 +254,9 @@ func (o *Objects) workOf(m *fettlev1alpha1.Maintenance) LastWork {
 		w.Reason = ReasonInMaintenance
 		w.Work += ", step hold"
 		w.Since = TimeOf(m.Status.StartTime)
+	case a != nil && a.EndTime == nil && testsGPUs(a): // a node that goes down under load is not down as planned
+		w.Work += fmt.Sprintf(", step %s", a.Action)
+		return w
 	case a != nil:
 		w.Reason = cmp.Or(downtimeByAction[a.Action], ReasonInMaintenance)
 		w.Work += fmt.Sprintf(", step %s", a.Action)

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/plugin/roles"
 	"github.com/fettle-dev/fettle/internal/text"
 )
@@ -33,6 +34,19 @@ func (h Hints) pluginLine(args ...string) string {
 		args = append(args, "--namespace="+h.Namespace)
 	}
 	return ShellLine(h.Program, args)
+}
+
+// Request returns the command that requests the work of a Maintenance again, or "" if no command does.
+func (h Hints) Request(m *fettlev1alpha1.Maintenance, flags ...string) string {
+	steps := m.Spec.Steps
+	if len(steps) != 1 || steps[0].Reboot == nil && steps[0].Hold == nil && steps[0].TestGPUs == nil {
+		return ""
+	}
+	args := []string{Verb(steps[0].Action()), m.Spec.NodeName, "--reason=" + m.Spec.Reason}
+	if test := steps[0].TestGPUs; test != nil && test.Load() != fettlev1alpha1.DefaultGPUTestDuration {
+		args = append(args, "--duration="+test.Load().String())
+	}
+	return h.Plugin(append(args, flags...)...)
 }
 
 // Kubectl returns a command of kubectl.

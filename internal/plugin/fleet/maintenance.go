@@ -101,8 +101,7 @@ func SummarizeMaintenance(m *fettlev1alpha1.Maintenance) Maintenance {
 	if len(s.ChangedParts) > 0 || s.FailedReleases > 0 || s.ReleaseReason == fettlev1alpha1.ReleasedByUser {
 		out.PartChanges = parts.DescribeChanges(s.Evidence, s.ChangedParts)
 	}
-	passed := s.Recheck != nil && s.Recheck.Result == fettlev1alpha1.AttemptSucceeded
-	out.Forced = s.ReleaseReason == fettlev1alpha1.ReleasedByUser && IsForced(m) && !passed
+	out.Forced = s.ReleaseReason == fettlev1alpha1.ReleasedByUser && IsForced(m) && !s.Recheck.Passed()
 	if out.Verifying { // the message is about an earlier failure
 		out.Message = ""
 	}

@@ -21,6 +21,14 @@ func Steps(spec *fettlev1alpha1.MaintenanceSpec) (actions []fettlev1alpha1.StepA
 	return actions
 }
 
+// Verb returns the word for a requested step, which is also the name of its command if it has one.
+func Verb(action fettlev1alpha1.StepAction) string {
+	if action == fettlev1alpha1.StepTestGPUs {
+		return "test"
+	}
+	return string(action)
+}
+
 // DescribeSteps returns a phrase such as "restartUnits; if that fails, reboot".
 func DescribeSteps(actions []fettlev1alpha1.StepAction) string {
 	words := make([]string, len(actions))
@@ -38,6 +46,10 @@ func AttemptStarted(a *fettlev1alpha1.Attempt) bool {
 // AttemptState returns the result of an attempt, or how far it has come.
 func AttemptState(a *fettlev1alpha1.Attempt) string {
 	switch {
+	case a.Result == fettlev1alpha1.AttemptNotTested:
+		return a.Result
+	case a.Result == "" && a.VerifyTime != nil && testsGPUs(a): // it may have tested nothing
+		return "ended, verifying"
 	case a.Result == "" && a.ActionTime != nil && a.VerifyTime != nil:
 		return "done, verifying"
 	case AttemptStarted(a):

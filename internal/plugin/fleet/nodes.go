@@ -104,6 +104,7 @@ func (o *Objects) SummarizeWithWork(node *corev1.Node, host *fettlev1alpha1.Host
 	}
 	n.Silenced = describeSilenced(host)
 	n.Kernel, n.GPUDriver = versionsOf(node, host)
+	n.GPUTest = LastGPUTest(host).Summary()
 	if host.Status.Agent != nil {
 		n.AgentVersion = host.Status.Agent.Version
 		n.AgentStarted = host.Status.Agent.StartedAt.Time

@@ -3,6 +3,7 @@ package fleet
 import (
 	"time"
 
+	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
 )
 
@@ -35,7 +36,7 @@ const (
 	Unknown Verdict = "Unknown"
 	// Degraded means that a check found a fault that is not fatal. Its class shows whether the node should take new jobs.
 	Degraded Verdict = "Degraded"
-	// InMaintenance means that a Maintenance repairs, reboots or holds the node.
+	// InMaintenance means that a Maintenance repairs, reboots, tests or holds the node.
 	InMaintenance Verdict = "Maintenance"
 	// Updating means that a NodeWright works on the node.
 	Updating Verdict = "Updating"
@@ -79,6 +80,8 @@ type Node struct {
 	// Kernel and GPUDriver are the versions that the node runs.
 	Kernel    string `json:"kernel,omitempty"`
 	GPUDriver string `json:"gpuDriver,omitempty"`
+	// GPUTest is the last load test of the GPUs. The Host has the result of each GPU.
+	GPUTest *fettlev1alpha1.GPUTestResult `json:"gpuTest,omitempty"`
 	// Downtime is absent unless work has planned that the node is down now, or recovers from that.
 	Downtime *Downtime `json:"downtime,omitempty"`
 	// SafeToSwitchOff is present during a quarantine.

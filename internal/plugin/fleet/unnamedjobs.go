@@ -78,16 +78,17 @@ func (w LongWait) Kind() string {
 }
 
 // GoOnWithout returns the command that lets the work go on without the pods. An urgent request
-// takes the place of a reboot or a hold. Other work would still follow it, so its pods are deleted.
+// takes the place of a reboot, a test or a hold. Other work would still follow it, so its pods are deleted.
 func (w LongWait) GoOnWithout(node string, pods []eviction.Remaining, hints Hints) string {
 	switch m := w.Work; {
 	case m == nil:
+	case m.Spec.Repair != nil && !m.Quarantines() && maintenance.OnlyTestsGPUs(m):
 	case m.Spec.Repair != nil && (m.Quarantines() || !maintenance.LeadsToReboot(m) && !m.Spec.WhenIdle):
 		return hints.Plugin("hold", node, "--reason="+faults.Name(maintenance.FaultOf(m)), "--urgent")
 	case m.Spec.Repair != nil:
 		return hints.Plugin("reboot", node, "--reason="+faults.Name(maintenance.FaultOf(m)), "--urgent")
-	case len(m.Spec.Steps) == 1 && (m.Spec.Steps[0].Reboot != nil || m.Spec.Steps[0].Hold != nil):
-		return hints.Plugin(string(m.Spec.Steps[0].Action()), node, "--reason="+m.Spec.Reason, "--urgent")
+	case hints.Request(m) != "":
+		return hints.Request(m, "--urgent")
 	}
 	byNamespace := map[string][]string{}
 	for _, pod := range pods {

@@ -25,6 +25,8 @@ type NodeHistory struct {
 	OutagesFrom  time.Time     `json:"outagesFrom,omitzero"`
 	ChangedParts []ChangedPart `json:"changedParts"`
 	Faults       []*Fault      `json:"faults"`
+	// GPUTest is the last load test of the GPUs, whatever its age.
+	GPUTest *fettlev1alpha1.GPUTestResult `json:"gpuTest,omitempty"`
 }
 
 // ChangedPart is a part that was replaced during a Maintenance.
@@ -62,6 +64,7 @@ func OfNode(o *fleet.Objects, node string, events []corev1.Event, from time.Time
 		h.addChangedParts(m)
 	}
 	if object := fleet.Find(o.Nodes, node); object != nil {
+		h.GPUTest = fleet.LastGPUTest(fleet.HostOf(object, fleet.Find(o.Hosts, node)))
 		h.Outages = append(h.Outages, outagesOf(o, object)...)
 		if lost := capacity.ReadLog(object, o.Now).LostUntil; lost > max(from.Unix(), 0) {
 			h.OutagesFrom = time.Unix(lost, 0).UTC()

@@ -22,7 +22,8 @@ func newHosts(s *session.Session) *cobra.Command {
 
 The states are Quarantined, Unhealthy, Silent, NotReady, Failed, Tainted, Unknown, Degraded, Maintenance, Updating,
 Cordoned and Healthy. The column PODS shows whether a node takes new pods. With --by reason, nodes that share a cause
-share a line. In JSON and YAML, the state has the key "verdict", and Tainted has the value "Held".
+share a line. In JSON and YAML, the state has the key "verdict", and Tainted has the value "Held". "gpuTest" has the
+result and the time of the last load test.
 
 --by hardware counts the nodes by kernel and by GPU driver; -o wide shows both for each node. It also lists the nodes
 whose GPU driver, firmware or number of devices differs from most others with the same system model and GPU model.

@@ -48,6 +48,8 @@ func TestRepairKinds(t *testing.T) {
 		{"package of a Maintenance", "{hold: {}}", "{runPackage: {image: 'p:1', version: 1.0.0}}", "a:20: spec.steps[0].runPackage.image"},
 		{"selector", "nodeSelector: {}", "nodeSelector: {matchLabels: {'a b': c}}", "a:5: spec.nodeSelector"},
 		{"start after the expiry", "  reason: test\n", "  reason: test\n  notBefore: 2027-01-11T00:00:00Z\n", "a:17: spec: Invalid value: expires must be later than notBefore"},
+		{"test after another step", "{hold: {}}", "{reboot: {}}, {testGPUs: {}}", "a:20: spec.steps: Invalid value: testGPUs must be the only step"},
+		{"duration of a test", "soak: 2m", "testGPUs: {duration: 5h}", "a:10: spec.verify.testGPUs.duration"},
 		{"no reason", "  reason: test\n", "", "a:17: spec.reason: Required value"},
 		{"no name", "{generateName: gpu-17-}", "{}", "a:15: metadata.name: Required value"},
 		{"generated name of a policy", "{name: p}", "{generateName: p}", "a:3: metadata.name: Required value"},

@@ -1,5 +1,5 @@
-// Package maintain provides the commands for Maintenances and RepairPolicies: reboot, hold, release, cancel, faults, history,
-// ticket and repairs. They create Maintenances, or change their spec. The controller does the work.
+// Package maintain provides the commands for Maintenances and RepairPolicies: reboot, test, hold, release, cancel, faults,
+// history, ticket and repairs. They create Maintenances, or change their spec. The controller does the work.
 package maintain
 
 import (
@@ -10,7 +10,7 @@ import (
 
 // Commands returns the subcommands of the root.
 func Commands(s *session.Session) []*cobra.Command {
-	all := []*cobra.Command{reboot.command(s), hold.command(s), release.command(s), cancel.command(s), newRepairs(s)}
+	all := []*cobra.Command{reboot.command(s), gpuTest.command(s), hold.command(s), release.command(s), cancel.command(s), newRepairs(s)}
 	for _, cmd := range all {
 		cmd.GroupID = session.GroupOperate
 	}

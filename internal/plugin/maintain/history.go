@@ -23,16 +23,16 @@ import (
 func newHistory(s *session.Session) *cobra.Command {
 	period := &since{}
 	cmd := &cobra.Command{
-		Use: "history [NODE]", Short: "List the repairs, reboots and holds of a node, or summarize the fleet's", GroupID: session.GroupInspect,
-		Long: `List the repairs, reboots and holds of a node, oldest first, with the result of each step. Maintenances are kept by
-name, so the list includes those of a deleted Node. -o wide adds the messages. Further tables list the node's faults,
-the times in which it took no new pods, and the parts that were replaced.
+		Use: "history [NODE]", Short: "List the repairs, reboots, tests and holds of a node, or summarize the fleet's", GroupID: session.GroupInspect,
+		Long: `List the repairs, reboots, tests and holds of a node, oldest first, with the result of each step. Maintenances are kept
+by name, so the list includes those of a deleted Node. -o wide adds the messages. The last load test of the GPUs follows,
+and tables of the node's faults, the times in which it took no new pods, and the parts that were replaced.
 
 Of rollouts, it lists the reboot in each NodeWright's last work on the node. Other interrupts appear until their events
 expire, usually after an hour.
 
-The column BY has the user who ran "reboot" or "hold", or the RepairPolicy. Otherwise it has the client that wrote the
-object, such as client/helm. Clients report these names; for proof, use the API server's audit log.
+The column BY has the user who ran "reboot", "test" or "hold", or the RepairPolicy. Otherwise it has the client that wrote
+the object, such as client/helm. Clients report these names; for proof, use the API server's audit log.
 RELEASED-BY has the user of the latest release, which the API server has checked. A fault has that under ACTION.
 
 Without a node, it summarizes the fleet: GPU hours lost by day and cause, faults by reason, and the nodes and parts that
@@ -94,6 +94,10 @@ func showHistory(ctx context.Context, s *session.Session, node string, period *s
 	history := history.OfNode(o, node, events, period.from(o.Now))
 	return s.Print(history, func() {
 		printHistory(s, node, history, o.Now)
+		if history.GPUTest != nil {
+			fmt.Fprintln(s.Out)
+			s.Paragraph("Last GPU test: ", session.Plain, "", session.OneLine(fleet.DescribeGPUTest(history.GPUTest)))
+		}
 		if len(history.Faults) > 0 {
 			fmt.Fprintln(s.Out)
 			printFaults(s, history.Faults, o.Now)

@@ -48,7 +48,7 @@ func (r *request) announceJobs(ctx context.Context, s *session.Session, c client
 	}
 	waitsWithoutLimit := r.evictAfter.IsZero() && (r.whenIdle || !r.urgent)
 	if len(busy) > 0 && waitsWithoutLimit {
-		s.Warnf("to evict them on a node that still waits, run: %s", s.Hints().Plugin(string(r.step.Action()), busy[0], "--reason="+r.reason, "--urgent"))
+		s.Warnf("to evict them on a node that still waits, run: %s", s.Hints().Request(r.newMaintenance(busy[0]), "--urgent"))
 	}
 }
 

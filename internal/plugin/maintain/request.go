@@ -1,6 +1,7 @@
 package maintain
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -10,11 +11,14 @@ import (
 
 	"github.com/spf13/cobra"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/util/sets"
+	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/cli"
 	"github.com/fettle-dev/fettle/internal/decide/maintenance"
+	"github.com/fettle-dev/fettle/internal/gpureport"
 	"github.com/fettle-dev/fettle/internal/plugin/fleet"
 	"github.com/fettle-dev/fettle/internal/plugin/operate"
 	"github.com/fettle-dev/fettle/internal/plugin/session"
@@ -28,6 +32,9 @@ type requestVerb struct {
 	effect string
 	goal   goal
 }
+
+// verb returns the name of the command.
+func (v requestVerb) verb() string { return fleet.Verb(v.step.Action()) }
 
 const requestHelp = `
 
@@ -80,12 +87,14 @@ type request struct {
 	// bulk is false if the only argument is the name of a node.
 	bulk         bool
 	drainTimeout time.Duration
+	// duration is that of a test.
+	duration time.Duration
 }
 
 func (v requestVerb) command(s *session.Session) *cobra.Command {
-	r := &request{requestVerb: v}
+	r := &request{requestVerb: v, duration: fettlev1alpha1.DefaultGPUTestDuration}
 	cmd := &cobra.Command{
-		Use: string(v.step.Action()) + " (NODE... | -l SELECTOR) --reason TEXT", Short: v.short, Long: v.long + requestHelp + "\n\n" + operate.NodeHelp, Example: v.example,
+		Use: v.verb() + " (NODE... | -l SELECTOR) --reason TEXT", Short: v.short, Long: v.long + requestHelp + "\n\n" + operate.NodeHelp, Example: v.example,
 		ValidArgsFunction: s.CompleteNodes,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			switch err := r.parse(cmd, args); {
@@ -98,6 +107,9 @@ func (v requestVerb) command(s *session.Session) *cobra.Command {
 			case r.drainTimeout < 0:
 				return session.Usagef("--drain-timeout must not be negative")
 			}
+			if err := gpureport.ValidateDuration(r.duration); err != nil {
+				return session.Usagef("%v", err)
+			}
 			if err := r.validateDates(); err != nil {
 				return err
 			}
@@ -109,6 +121,9 @@ func (v requestVerb) command(s *session.Session) *cobra.Command {
 	cmd.Flags().BoolVar(&r.whenIdle, "when-idle", false, "Leave each node in service until it has no protected pods")
 	r.addDateFlags(cmd)
 	cli.DurationVar(cmd.Flags(), &r.drainTimeout, "drain-timeout", 0, "Cancel the request if the pods have not left within this time; 0 means no limit")
+	if v.step.TestGPUs != nil {
+		cli.DurationVar(cmd.Flags(), &r.duration, "duration", r.duration, "How long the GPUs are under load, from 1s to 4h")
+	}
 	return cmd
 }
 
@@ -126,24 +141,21 @@ func (r *request) run(ctx context.Context, s *session.Session) error {
 	if err != nil {
 		return err
 	}
-	nodes = r.skipTaken(s, existing, r.skipDone(s, existing, nodes))
+	undone := r.skipDone(s, existing, nodes)
+	nodes = r.skipTaken(s, existing, undone)
+	skipped := sets.List(sets.New(undone...).Delete(nodes...))
+	t := newTracker(s, c, r.goal, &r.options)
 	if len(nodes) == 0 {
-		return newTracker(s, c, r.goal, &r.options).finish(nil)
+		return cmp.Or(t.finish(nil), r.failIfUntested(s, skipped))
 	}
-	if held := heldNodes(existing, nodes); len(held) > 0 && r.step.Reboot != nil && !r.bulk {
-		s.Warnf("the hold of %s does not delay the reboot, and continues afterwards; check that nobody is working there", operate.DescribeNodes(held))
+	history := fleet.History(existing)
+	if err := r.checkDuration(s, history, nodes); err != nil {
+		return err
 	}
-	r.announceJobs(ctx, s, c, nodes)
-	operate.WarnIfFleetPaused(ctx, s, c)
-	what := fmt.Sprintf(r.effect, operate.DescribeNodes(nodes))
-	if dates := r.describeDates(); dates != "" {
-		fmt.Fprintf(s.ErrOut, "The %s %s.\n", r.step.Action(), dates)
-	}
+	what := r.announce(ctx, s, c, existing, nodes)
 	if err := s.Confirm("This will " + what + "."); err != nil {
 		return err
 	}
-	t := newTracker(s, c, r.goal, &r.options)
-	history := fleet.History(existing)
 	user := operate.CurrentUser(ctx, c)
 	for _, node := range nodes {
 		m := r.newMaintenance(node)
@@ -151,13 +163,37 @@ func (r *request) run(ctx context.Context, s *session.Session) error {
 			metav1.SetMetaDataAnnotation(&m.ObjectMeta, fleet.RequestedByAnnotation, user)
 		}
 		if err := r.submit(ctx, t, m, history[node]); err != nil {
-			return t.finish(fmt.Errorf("request the %s of node %s: %w", r.step.Action(), node, err))
+			return t.finish(fmt.Errorf("request the %s of node %s: %w", r.verb(), node, err))
 		}
 	}
 	if len(r.overdue) > 0 {
 		s.Warnf("the time to evict has passed on %s, and stays; to postpone that request, cancel it first", operate.DescribeNodes(r.overdue))
 	}
-	return t.await(ctx, what, answered)
+	err = t.await(ctx, what, answered)
+	if r.awaitsResults(s) && !s.Structured() {
+		t.printGPUTests(skipped)
+	}
+	return cmp.Or(err, r.failIfUntested(s, skipped))
+}
+
+// announce prints what the user must know before confirming. Its result completes the sentence "This will".
+func (r *request) announce(ctx context.Context, s *session.Session, c client.Client, existing []fettlev1alpha1.Maintenance, nodes []string) string {
+	if r.step.TestGPUs != nil {
+		nodes = warnOfUntestable(ctx, s, c, nodes)
+	}
+	if held := heldNodes(existing, nodes); len(held) > 0 && r.step.Hold == nil && !r.bulk {
+		s.Warnf("the hold of %s does not delay the %s, and continues afterwards; check that nobody is working there", operate.DescribeNodes(held), r.verb())
+	}
+	what := "only record that the GPUs were not tested, unless the cause ends before the request starts"
+	if len(nodes) > 0 {
+		what = fmt.Sprintf(r.effect, operate.DescribeNodes(nodes))
+		r.announceJobs(ctx, s, c, nodes)
+	}
+	operate.WarnIfFleetPaused(ctx, s, c)
+	if dates := r.describeDates(); dates != "" {
+		fmt.Fprintf(s.ErrOut, "The %s %s.\n", r.verb(), dates)
+	}
+	return what
 }
 
 // skipTaken warns of the nodes that a technician may have, and returns the nodes that get a request. The controller
@@ -170,11 +206,11 @@ func (r *request) skipTaken(s *session.Session, existing []fettlev1alpha1.Mainte
 	for _, node := range nodes {
 		switch {
 		case r.bulk && r.step.Hold == nil && slices.ContainsFunc(history[node], maintenance.KeepsNodeOnHold):
-			s.Warnf("node %s is skipped because it is on hold; to %s it anyway, name only that node", node, r.step.Action())
+			s.Warnf("node %s is skipped because it is on hold; to %s it anyway, name only that node", node, r.verb())
 			continue
 		case !slices.ContainsFunc(history[node], (*fettlev1alpha1.Maintenance).Quarantines):
 		case r.bulk && r.step.Hold == nil:
-			s.Warnf("node %s is skipped because it is quarantined; to %s it anyway, name only that node", node, r.step.Action())
+			s.Warnf("node %s is skipped because it is quarantined; to %s it anyway, name only that node", node, r.verb())
 			continue
 		default:
 			s.Warnf("node %s stays quarantined afterwards; to return it to service, run: %s", node, s.Hints().Plugin("release", node))
@@ -202,7 +238,7 @@ func (r *request) skipDone(s *session.Session, existing []fettlev1alpha1.Mainten
 	ended := map[string]time.Time{}
 	for i := range existing {
 		m := &existing[i]
-		isSame := m.Spec.Reason == r.reason && m.Spec.Steps[0].Action() == r.step.Action()
+		isSame := m.Spec.Reason == r.reason && r.hasStepOf(m)
 		succeeded := m.Finished() && m.Status.Phase == fettlev1alpha1.MaintenanceSucceeded
 		if node := m.Spec.NodeName; isSame && succeeded && slices.Contains(nodes, node) && m.Status.EndTime.After(ended[node]) {
 			ended[node] = m.Status.EndTime.Local()
@@ -218,19 +254,22 @@ func (r *request) skipDone(s *session.Session, existing []fettlev1alpha1.Mainten
 	}
 	done := operate.DescribeNodes(slices.Sorted(maps.Keys(ended)))
 	if !r.bulk {
-		s.Warnf("a %s for this reason has already succeeded on %s %s, and is repeated", r.step.Action(), done, when)
+		s.Warnf("a %s for this reason has already succeeded on %s %s, and is repeated", r.verb(), done, when)
 		return nodes
 	}
-	s.Warnf("leaving out %s, where a %s for this reason succeeded %s; to repeat it, give another reason", done, r.step.Action(), when)
+	s.Warnf("leaving out %s, where a %s for this reason succeeded %s; to repeat it, give another reason", done, r.verb(), when)
 	return slices.DeleteFunc(slices.Clone(nodes), func(node string) bool { return !ended[node].IsZero() })
+}
+
+// hasStepOf reports whether the first step of a Maintenance is that of the request. Tests must have the same duration.
+func (r *request) hasStepOf(m *fettlev1alpha1.Maintenance) bool {
+	step := &m.Spec.Steps[0]
+	return step.Action() == r.step.Action() && (step.TestGPUs == nil || step.TestGPUs.Load() == r.duration)
 }
 
 // submit creates a Maintenance, unless the node's history has the same request.
 func (r *request) submit(ctx context.Context, t *tracker, m *fettlev1alpha1.Maintenance, history []*fettlev1alpha1.Maintenance) error {
-	for _, earlier := range history {
-		if !repeats(m, earlier) {
-			continue
-		}
+	if earlier := repeated(m, history); earlier != nil {
 		if spec, result := r.changesTo(earlier, time.Now()); len(spec) > 0 {
 			return t.patch(ctx, earlier, "", edit{spec: spec, result: result}, "")
 		}
@@ -273,8 +312,20 @@ func (r *request) changesTo(earlier *fettlev1alpha1.Maintenance, now time.Time) 
 	return spec, strings.Join(results, " and ")
 }
 
-// repeats reports whether an earlier Maintenance still does what m requests. For a single node, a reboot that has begun does not,
-// because the reason for the new one may have arisen since.
+// repeated returns the Maintenance in a node's history that m repeats, or nil. A test that is older than the node's hold waits for
+// the release, so it does not stand for one that names the node during the hold.
+func repeated(m *fettlev1alpha1.Maintenance, history []*fettlev1alpha1.Maintenance) *fettlev1alpha1.Maintenance {
+	testsDuringHold := maintenance.OnlyTestsGPUs(m) && !m.Spec.Bulk && slices.ContainsFunc(history, maintenance.IsOnHold)
+	for _, earlier := range history {
+		if repeats(m, earlier) && (!testsDuringHold || maintenance.EnclosingHold(earlier, history) != "") {
+			return earlier
+		}
+	}
+	return nil
+}
+
+// repeats reports whether an earlier Maintenance still does what m requests. For a single node, a reboot or a test that has begun does
+// not, because the reason for the new one may have arisen since.
 func repeats(m, earlier *fettlev1alpha1.Maintenance) bool {
 	spec, action := &earlier.Spec, m.Spec.Steps[0].Action()
 	return !earlier.Finished() && earlier.DeletionTimestamp == nil && !spec.Cancelled && !spec.Released && spec.Repair == nil &&
@@ -288,8 +339,11 @@ const maxNodePrefix = 50
 func (r *request) newMaintenance(node string) *fettlev1alpha1.Maintenance {
 	prefix := strings.TrimRight(node[:min(len(node), maxNodePrefix)], "-.")
 	m := &fettlev1alpha1.Maintenance{
-		ObjectMeta: metav1.ObjectMeta{GenerateName: fmt.Sprintf("%s-%s-", prefix, r.step.Action())},
+		ObjectMeta: metav1.ObjectMeta{GenerateName: fmt.Sprintf("%s-%s-", prefix, r.verb())},
 		Spec:       fettlev1alpha1.MaintenanceSpec{NodeName: node, Reason: r.reason, Steps: []fettlev1alpha1.MaintenanceStep{r.step}, Urgency: fettlev1alpha1.UrgencyPlanned},
+	}
+	if r.step.TestGPUs != nil {
+		m.Spec.Steps[0].TestGPUs = &fettlev1alpha1.GPUTest{Duration: &metav1.Duration{Duration: r.duration}}
 	}
 	m.Spec.WhenIdle = r.whenIdle
 	m.Spec.Bulk = r.bulk

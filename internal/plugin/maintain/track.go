@@ -173,6 +173,9 @@ func (t *tracker) await(ctx context.Context, what string, fallback *goal) error 
 		return t.first(pending) == nil, err
 	})
 	open, failed := t.first(pending), t.first(missed)
+	if i := slices.IndexFunc(t.entries, func(e *entry) bool { return e.outcome == missed && e.Quarantines() }); i >= 0 {
+		failed = t.entries[i] // it matters more than a Maintenance that has left its node in service
+	}
 	switch hints := t.s.Hints(); {
 	case errors.Is(err, session.ErrTimeout) && open.Status.Phase == "":
 		err = session.Exit(session.ExitTimeout, fmt.Errorf("the controller has not answered Maintenance %s within %s; it stays queued; check the controller with: %s",

@@ -92,7 +92,7 @@ var (
 		{readFleet, []string{
 			"status", "why", "hosts", "wait", "faults", "history", "plan", "rollout status", "rollout history", "node list", "node status", "package status",
 		}},
-		{Need{Role: OnCall, Verb: "create", Resource: "maintenances.fettle.dev"}, []string{"reboot", "hold"}},
+		{Need{Role: OnCall, Verb: "create", Resource: "maintenances.fettle.dev"}, []string{"reboot", "test", "hold"}},
 		{changeMaintenances, []string{"cancel", "repairs approve", "resume maintenance/"}},
 		{Need{Role: OnCall, Verb: "create", Resource: "silences.fettle.dev"}, []string{"silence"}},
 		{Need{Role: OnCall, Verb: "patch", Resource: "fleetpolicies.fettle.dev"}, []string{"pause --all", "resume --all"}},

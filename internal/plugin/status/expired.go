@@ -20,7 +20,7 @@ func expiredRequests(o *fleet.Objects, hints fleet.Hints) (problems []Problem) {
 	for i := range o.Nodes {
 		node := &o.Nodes[i]
 		for _, m := range fleet.ExpiredRequests(node, history[node.Name], o.Now) {
-			request := fmt.Sprintf("the %s for %q", fleet.Steps(&m.Spec)[0], m.Spec.Reason)
+			request := fmt.Sprintf("the %s for %q", fleet.Verb(fleet.Steps(&m.Spec)[0]), m.Spec.Reason)
 			nodes[request] = append(nodes[request], node.Name)
 		}
 	}

@@ -69,6 +69,8 @@ type Ticket struct {
 	GPUDriver     string                    `json:"gpuDriver,omitempty"`
 	// Location is the latest that is known, because a tray can be moved.
 	Location fettlev1alpha1.HostLocation `json:"location,omitzero"`
+	// GPUTest is the last load test of the GPUs. It is from the Host, so a deleted Node has none.
+	GPUTest *fettlev1alpha1.GPUTestResult `json:"gpuTest,omitempty"`
 
 	// Faults are what the ticket is about, and EarlierFaults the others of the node's name. The oldest comes first.
 	Faults        []Incident `json:"faults"`
@@ -346,6 +348,7 @@ func addCurrent(o *fleet.Objects, t *Ticket, health faults.Health, history []*fe
 	t.State = summary.Verdict
 	t.Open = summary.TakesPods
 	t.RackName = rackName(health.Node)
+	t.GPUTest = fleet.LastGPUTest(health.Host)
 	live := maintenance.Collect(health, nil, o.Now)
 	t.identify(live)
 	t.Location = cmp.Or(live.Location, t.Location)

@@ -11,8 +11,8 @@ import (
 	"github.com/fettle-dev/fettle/internal/reasons/builtin"
 )
 
-// UnchangedParts describes the parts of a node that had a fault which a reboot only hides, and that are still installed. No
-// verification finds such a fault.
+// UnchangedParts describes the parts of a node that had a fault which a reboot or a passed test only hides, and that are still
+// installed. A verification can miss such a fault.
 func UnchangedParts(o *fleet.Objects, node string) (all []string) {
 	health := o.HealthOf(node)
 	if health.Node == nil || !health.Reporting { // the last report can be older than the new part

@@ -111,6 +111,7 @@ func (t *Ticket) HostFacts() []fleet.Fact {
 		{Label: "Location", Text: text.Join(", ", text.Prefixed("chassis ", at.Chassis), text.Prefixed("tray ", at.Tray), text.Prefixed("slot ", at.Slot))},
 		{Label: "Clique", Text: at.Clique},
 		{Label: "Versions", Text: text.Join(", ", text.Prefixed("BIOS ", t.System.BIOSVersion), text.Prefixed("kernel ", t.KernelVersion), text.Prefixed("GPU driver ", t.GPUDriver))},
+		{Label: "Last GPU test", Text: fleet.DescribeGPUTest(t.GPUTest)},
 	}, func(f fleet.Fact) bool { return f.Text == "" })
 }
 

@@ -54,7 +54,7 @@ func nodeWrightsOn(nodes []corev1.Node) (all []nodewrightv1alpha1.NodeWright) {
 // evidentLinks are the kinds of links that need only the Node, its Host, the repairs and the silences.
 var evidentLinks = []string{
 	"check", "condition", "kubelet", "agent", "gpus", "workload", "maintenance", "fault", "incident", "repair", "jobs", "parts", "switch off",
-	"release", "silence", "warning",
+	"release", "silence", "warning", "gpu test",
 }
 
 // evident returns the part of an explanation that holds although causes are hidden.

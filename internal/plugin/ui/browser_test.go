@@ -174,6 +174,7 @@ func TestTextFromTheClusterStaysText(t *testing.T) {
 	s.HostWorks[0].Status.Work[0].Reason, s.HostWorks[0].Status.Work[0].Packages[0].Name = hostile, hostile
 	s.repair(0, fettlev1alpha1.MaintenanceWaiting).Spec.Reason = hostile
 	s.Policy.Spec.Pause = &fettlev1alpha1.FleetPause{Reason: hostile}
+	s.Hosts[0].Status.GPUTest = &fettlev1alpha1.HostGPUTest{Last: &fettlev1alpha1.GPUTestResult{Result: fettlev1alpha1.GPUNotTested, Time: ago(time.Hour), Message: hostile}}
 	web := serve(t, s)
 	web.own.publish(nodeObjects{eventsError: hostile, events: []corev1.Event{
 		{InvolvedObject: corev1.ObjectReference{Kind: "Node"}, Reason: hostile, Message: hostile, LastTimestamp: ago(time.Minute)},
@@ -194,6 +195,7 @@ func TestTextFromTheClusterStaysText(t *testing.T) {
 	intact("#notices", "#figures", "#map .title", "#attention", "#repairs", "#rollouts")
 	p.Do(chromedp.Click("[data-name=gpu-0000]"))
 	intact("#readout", ".summary", ".finding", "[data-key=Why]", "[data-key=Checks]", "[data-key=Timeline]", "[data-key=Conditions]")
+	p.AwaitText("[data-key='What is wrong']", "GPU test", "NotTested at")
 
 	s.quarantineGPU(1)
 	s.Maintenances[1].Status.Evidence.FaultyParts[0].Serial = hostile

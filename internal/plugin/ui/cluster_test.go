@@ -16,6 +16,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/fettle-dev/fettle/internal/plugin/fleet"
+	"github.com/fettle-dev/fettle/internal/plugin/fleet/fleettest"
 	"github.com/fettle-dev/fettle/internal/plugin/session"
 	"github.com/fettle-dev/fettle/test/must"
 	"github.com/fettle-dev/fettle/test/simcluster/memapi"
@@ -122,4 +123,10 @@ func TestOnlyALastingRefusalRemovesTheMap(t *testing.T) {
 		w.user.SetFaults(memapi.Faults{})
 		w.expect(refusalInterval+time.Second, "", 1)
 	})
+}
+
+func TestWatchKeepsOnlyTheSummaryOfAGPUTest(t *testing.T) {
+	host := &fleettest.Cluster(t, fleettest.GPUsPassed).Hosts[0]
+	trim(host)
+	fleettest.InOrder(t, fleettest.AsJSON(t, host), "result:Passed", "!watts")
 }

@@ -13,6 +13,8 @@ import (
 	"k8s.io/apimachinery/pkg/watch"
 	"k8s.io/client-go/tools/cache"
 	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 )
 
 const (
@@ -126,11 +128,14 @@ func (c *collection) Replace(objects []any, resourceVersion string) error {
 	return c.Store.Replace(objects, resourceVersion)
 }
 
-// trim drops the fields that make up most of a Node, and that the page does not use.
+// trim drops the fields that make up most of a Node, and the GPUs of a load test. The page does not use them.
 func trim(object any) {
 	object.(client.Object).SetManagedFields(nil)
 	if node, ok := object.(*corev1.Node); ok {
 		node.Status.Images = nil
+	}
+	if host, ok := object.(*fettlev1alpha1.Host); ok && host.Status.GPUTest != nil {
+		host.Status.GPUTest.Last = host.Status.GPUTest.Last.Summary()
 	}
 }
 

@@ -1,8 +1,12 @@
 package why
 
 import (
+	"strings"
+
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/plugin/fleet"
+	"github.com/fettle-dev/fettle/internal/reasons"
+	"github.com/fettle-dev/fettle/internal/reasons/builtin"
 	"github.com/fettle-dev/fettle/internal/text"
 )
 
@@ -20,6 +24,9 @@ func (e *nodeExplainer) adviseOnCheck(c *fettlev1alpha1.HostCheck) {
 	e.offerAgentStatus()
 	if when, args := fleet.AgentCommandFor(c); len(args) > 0 {
 		e.offerOnHost(rankFallback, "For "+c.Reason+": "+when+", run", args...)
+	}
+	if command := builtin.Reason(c.Reason).Command; command.Program == reasons.Plugin && strings.HasPrefix(command.Args, "test ") {
+		e.offerGPUTest(rankResume, "For "+c.Reason+": "+command.When+", run", c.Reason)
 	}
 	action, diagnosis := fleet.TreatmentOf(e.history).Advise(c.Reason)
 	e.act(text.Prefixed("For "+c.Reason+": ", action), "")

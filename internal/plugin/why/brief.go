@@ -203,6 +203,7 @@ func progress(o *fleet.Objects, n *fleet.Node, why *Explanation, t *tickets.Tick
 	if i := slices.IndexFunc(why.Chain, func(l Link) bool { return l.Reason == fleet.ReasonUpgradesStalled }); i >= 0 {
 		add("Driver", why.Chain[i].Text)
 	}
+	add("GPU test", first(linkGPUTest))
 	add("Parts", first("parts"))
 	add("Release", first("release"))
 	if n.SafeToSwitchOff.Status != "" || slices.ContainsFunc(open, maintenance.IsOnHold) {

@@ -32,6 +32,7 @@ func TestBrief(t *testing.T) {
 		"tainted by a rule":               {texts{fleettest.Tainted, fleettest.NetworkDown}, texts{"CNIConfigMissing", "requires fettle.dev/NetworkReady"}},
 		"tainted for a check":             {texts{fleettest.Tainted, fleettest.NetworkDown, degraded}, texts{"check cni", "!},{verdict"}},
 		"failing condition, no taint":     {texts{fleettest.NetworkDown}, texts{"reason:CNIConfigMissing"}},
+		"tested":                          {texts{fleettest.GPUsPassed}, texts{"!findings", "label:GPU test,text:Passed at 2025-12-24"}},
 		"cordoned":                        {texts{`nodes: [{spec: {unschedulable: true}}]`}, texts{"!findings", "not set by Fettle"}},
 		"requested reboot":                {texts{fleettest.Requested, fleettest.Started, fleettest.OwnCordon}, texts{"!findings", "Working", "firmware"}},
 	} {

@@ -63,10 +63,10 @@ func (e *nodeExplainer) explainMaintenances() {
 
 // explainExpiry explains a request that has expired without running.
 func (e *nodeExplainer) explainExpiry(m *fettlev1alpha1.Maintenance) {
-	action := fleet.Steps(&m.Spec)[0]
+	action := fleet.Verb(fleet.Steps(&m.Spec)[0])
 	e.link("request", m.Name, maintenance.Expired, "the %s for %q has not run; %s ago it %s", action, m.Spec.Reason, fleet.Age(m.Status.EndTime.Time, e.Now), reasons.WithoutCommands(m.Status.Message))
-	if action == fettlev1alpha1.StepReboot || action == fettlev1alpha1.StepHold {
-		e.offer(rankResume, "If the work is still needed, request it again; --evict-after limits its wait for jobs", e.hints.Plugin(string(action), e.node.Name, "--reason="+m.Spec.Reason))
+	if command := e.hints.Request(m); command != "" {
+		e.offer(rankResume, "If the work is still needed, request it again; --evict-after limits its wait for jobs", command)
 	}
 	e.offer(rankFallback, "If the work is no longer needed, delete the request", e.hints.Kubectl("delete", "maintenance", m.Name))
 }
@@ -147,7 +147,7 @@ func (e *nodeExplainer) explainMaintenanceWait(m *fleet.Maintenance) {
 	case planner.TooManyOutOfService:
 		e.act("Return other nodes of the pool to service", e.hints.Plugin("ticket"))
 	case maintenance.AwaitsRelease:
-		e.act("When the work is done, release the node", e.hints.Plugin("release", m.Node))
+		e.actOnHold()
 	case maintenance.AwaitsProvider:
 		e.act("Wait for the provider; the node is verified when it is back. For a support case, see the fault and the serial numbers", e.hints.Plugin("ticket", m.Node))
 	case planner.Halted:

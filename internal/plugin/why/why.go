@@ -76,6 +76,7 @@ var nodeSteps = []func(*nodeExplainer){
 	(*nodeExplainer).explainPlugins,
 	(*nodeExplainer).explainStrandedPods,
 	(*nodeExplainer).explainMovedParts,
+	(*nodeExplainer).explainGPUTest,
 	(*nodeExplainer).offerSilence,
 }
 

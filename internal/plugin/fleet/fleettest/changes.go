@@ -184,3 +184,20 @@ const (
 	CNIFails     = `hosts: [{status: {health: {status: Degraded, reason: CNIConfigMissing, checks: [{check: cni, status: degraded, reason: CNIConfigMissing}]}}}]`
 	GPULostTaint = `nodes: [{status: {conditions: [{}, {status: "False", reason: GPULost}]}}]`
 )
+
+// Changes that concern the load test of the GPUs. AsGPUTest is a change of Requested.
+const (
+	CanTestGPUs = `hosts: [{status: {gpuTest: {}}}]`
+	GPUsPassed  = `hosts: [{status: {gpuTest: {last: {result: Passed, time: "2025-12-24T10:00:00Z", message: 1 of 1 GPU passed the load test,
+  gpus: [{address: "0000:10:00.0", result: Passed, figures: {watts: 690}}]}}}}]`
+	AsGPUTest = `maintenances: [{spec: {steps: [{reboot: null, testGPUs: {duration: 10m}}]}}]`
+)
+
+// FailedGPUTest returns the changes for a GPU that has failed a load test, and that the agent remembers.
+func FailedGPUTest(more ...string) []string {
+	return append([]string{
+		WithHardware, `hosts: [{status: {hardware: {gpus: [{devices: [{slot: SXM4}]}]}, gpuTest: {last: {result: Failed, time: "2026-01-01T11:55:00Z", message: wrong data}}}}]`,
+		Reporting(`{check: gpu-load-test, status: fatal, reason: GPUTestFailed, subjects: ["0000:10:00.0"]}`),
+		Recording(`{check: gpu-load-test, reason: GPUTestFailed, part: "0000:10:00.0", class: Broken, remembered: true, releaseID: r1}`),
+	}, more...)
+}
