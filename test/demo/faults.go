@@ -23,6 +23,9 @@ type fault struct {
 	age time.Duration
 }
 
+// linkCard is the only part with an address that is no GPU.
+var linkCard = fleet.CardAddress(2)
+
 var faults = []fault{
 	{
 		name: "gpu", description: "a GPU falls off the bus; a reboot cures it", rebootCures: true, part: fleet.GPUAddress(3),
@@ -33,8 +36,8 @@ var faults = []fault{
 		symptom: symptom("gpu-memory", gpu.RowRemapFailed, "GPU %s: a faulty GPU memory row could not be remapped to a spare row", fleet.GPUAddress(6)),
 	},
 	{
-		name: "link", description: "an InfiniBand port loses its link; it needs a new card", part: fleet.CardAddress(2),
-		symptom: symptom("infiniband", gpu.InfiniBandPortLost, "the GPUs have lost ports: %s at "+fleet.CardAddress(2)+" (Polling)", "mlx5_2/1"),
+		name: "link", description: "an InfiniBand port loses its link; it needs a new card", part: linkCard,
+		symptom: symptom("infiniband", gpu.InfiniBandPortLost, "the GPUs have lost ports: %s at "+linkCard+" (Polling)", "mlx5_2/1"),
 	},
 	{
 		name: "fan", description: "a fan stopped half an hour ago; the node keeps working", age: ticket.After,

@@ -52,10 +52,9 @@ func command() *cobra.Command {
 		SilenceErrors:     true,
 		CompletionOptions: cobra.CompletionOptions{DisableDefaultCmd: true},
 	}
-	root.AddCommand(play,
-		remoteCommand("break NODE FAULT", "Cause a fault on a simulated node", "The faults are:\n"+faultList()),
-		remoteCommand("fix NODE", "Replace the faulty parts of a simulated node", "A new GPU or card takes a reboot, and has a new serial number."),
-	)
+	fix := remoteCommand("fix NODE", "Replace the faulty parts of a simulated node", "A new GPU or card takes a reboot, and has a new serial number.")
+	fix.Flags().Bool(badSpareFlag, false, "install GPUs that pass all checks, but fail under load")
+	root.AddCommand(play, remoteCommand("break NODE FAULT", "Cause a fault on a simulated node", "The faults are:\n"+faultList()), fix)
 	return root
 }
 

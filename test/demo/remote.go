@@ -14,7 +14,10 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 )
+
+const badSpareFlag = "bad-spare"
 
 // socketBeside returns the socket through which break and fix reach the running demo. They never use the kubeconfig itself,
 // which could be that of a real cluster.
@@ -39,14 +42,16 @@ func (c *cluster) serveRemote(ctx context.Context) error {
 		})
 	}
 	route("break", "The simulated part has failed.", func(args url.Values) error { return c.servers.cause(ctx, args.Get("NODE"), args.Get("FAULT")) })
-	route("fix", "The simulated technician has replaced the faulty parts.", func(args url.Values) error { return c.servers.fix(ctx, args.Get("NODE")) })
+	route("fix", "The simulated technician has replaced the faulty parts.", func(args url.Values) error {
+		return c.servers.fix(ctx, args.Get("NODE"), args.Get(badSpareFlag) == "true")
+	})
 	server := &http.Server{Handler: routes, ReadHeaderTimeout: time.Minute}
 	go func() { _ = server.Serve(listener) }()
 	c.stops = append(c.stops, func() { _ = server.Close() })
 	return nil
 }
 
-// remoteCommand returns a command that sends its arguments to the running demo, under the names that they have in usage.
+// remoteCommand returns a command that sends its flags and arguments to the running demo. The arguments get their names in usage.
 func remoteCommand(usage, short, details string) *cobra.Command {
 	names := strings.Fields(usage)[1:]
 	return &cobra.Command{
@@ -61,6 +66,7 @@ func remoteCommand(usage, short, details string) *cobra.Command {
 			for i, name := range names {
 				query.Set(name, args[i])
 			}
+			cmd.Flags().Visit(func(f *pflag.Flag) { query.Set(f.Name, f.Value.String()) })
 			return post(cmd.Context(), "http://demo/"+cmd.Name()+"?"+query.Encode())
 		},
 	}

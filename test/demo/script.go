@@ -14,9 +14,9 @@ var introduction = fmt.Sprintf(`
 Real:       etcd, the API server, kubectl, and Fettle's controller and plugin.
 Simulated:  %d nodes in %d racks, with their agents, GPUs, jobs, packages and
             reboots. The command fettle-demo breaks and replaces their parts.
-Settings:   the shipped rules and policies, turned on, with Jobs protected.
-            Their waits take seconds, and the limit of repairs per hour is
-            off. A default install only reports.
+Settings:   the shipped rules and policies, turned on, with Jobs protected
+            and the load test of the GPUs. Their waits take seconds, and the
+            limit of repairs per hour is off. A default install only reports.
 
 `, nodeCount, racks)
 
@@ -26,7 +26,7 @@ func (c *cluster) script() []step {
 		say("The fleet is healthy. Racks a to d run training jobs."),
 		c.show("kubectl fettle status --wait"),
 
-		say("1 of 6: A fan has stopped. The others cool the node, so it keeps working."),
+		say("1 of 7: A fan has stopped. The others cool the node, so it keeps working."),
 		c.waitStep("the job", c.jobRunsOn("gpu-d4")),
 		c.show("fettle-demo break gpu-d4 fan"),
 		c.show("kubectl fettle ticket gpu-d4"),
@@ -35,18 +35,18 @@ func (c *cluster) script() []step {
 		c.show("kubectl fettle ticket"),
 		c.show("kubectl get pods --namespace=" + jobPod("gpu-d4").Namespace + " --field-selector=spec.nodeName=gpu-d4"),
 
-		say("2 of 6: A GPU falls off the bus."),
+		say("2 of 7: A GPU falls off the bus."),
 		c.show("fettle-demo break gpu-a3 gpu"),
 		c.waitStep("the taint", c.nodeIs("gpu-a3", isTainted)),
 		c.waitStep("the repair to start", c.repairIs("gpu-a3", hasStarted)),
 		c.show("kubectl fettle why gpu-a3"),
-		say("Fettle drains the node, reboots it, and checks that the GPU is back."),
+		say("Fettle drains the node, reboots it, and tests the GPUs under load."),
 		do(func() { c.jobs.mayStop.Store(true) }),
 		c.show("kubectl fettle wait gpu-a3"),
 		c.waitStep("the repair", c.repairIs("gpu-a3", hasSucceeded)),
 		c.show("kubectl fettle history gpu-a3"),
 
-		say("3 of 6: An InfiniBand link fails. The node takes no new job, but the one", "that runs may finish."),
+		say("3 of 7: An InfiniBand link fails. The node takes no new job, but the one", "that runs may finish."),
 		c.show("fettle-demo break gpu-b5 link"),
 		c.waitStep("the taint", c.nodeIs("gpu-b5", isTainted)),
 		c.show("kubectl fettle hosts --by reason"),
@@ -58,13 +58,23 @@ func (c *cluster) script() []step {
 		c.waitStep("the quarantine", c.repairIs("gpu-b5", isSafeToSwitchOff)),
 		c.show("kubectl fettle ticket gpu-b5"),
 
-		say("4 of 6: The technician replaces the card. Fettle notices the new serial", "number, verifies the node and returns it to service."),
+		say("4 of 7: The technician replaces the card. Fettle notices the new serial", "number, verifies the node and returns it to service."),
 		c.show("fettle-demo fix gpu-b5"),
 		c.waitStep("the release", c.repairIs("gpu-b5", isReleased)),
 		c.show("kubectl fettle wait gpu-b5"),
 		c.show("kubectl fettle history gpu-b5"),
 
-		say("5 of 6: Two unused fan headers cause a false alarm. One command overrules it."),
+		say("5 of 7: A GPU's memory fails, and the spare is bad too. It passes all checks,", "but the load test finds wrong data, so the node stays in quarantine."),
+		c.show("fettle-demo break gpu-f8 memory"),
+		c.waitStep("the quarantine", c.repairIs("gpu-f8", isSafeToSwitchOff)),
+		c.show("fettle-demo fix gpu-f8 --bad-spare"),
+		c.waitStep("the load test", c.repairIs("gpu-f8", hasFailedRecheck)),
+		c.show("kubectl fettle why gpu-f8"),
+		say("The second spare passes."),
+		c.show("fettle-demo fix gpu-f8"),
+		c.show("kubectl fettle wait gpu-f8"),
+
+		say("6 of 7: Two unused fan headers cause a false alarm. One command overrules it."),
 		c.show("fettle-demo break gpu-c7 fans"),
 		c.waitStep("the quarantine", c.repairIs("gpu-c7", isQuarantined)),
 		c.show("kubectl fettle silence gpu-c7 FanFailed --part FAN7 --part FAN8 --comment unused --yes"),
@@ -73,7 +83,7 @@ func (c *cluster) script() []step {
 		say("The agents keep a record of all faults, also on a default install."),
 		c.show("kubectl fettle faults"),
 
-		say("6 of 6: A new driver goes to the inference racks, and does not load after", "the reboot. The first nodes fail the health gate, and the rollout halts."),
+		say("7 of 7: A new driver goes to the inference racks, and does not load after", "the reboot. The first nodes fail the health gate, and the rollout halts."),
 		c.show("kubectl apply -f " + badDriverFile),
 		c.waitStep("the halt", c.rolloutIs("Halted")),
 		c.show("kubectl fettle why nodewright/" + driverName),
@@ -106,6 +116,10 @@ func isQuarantined(s fettlev1alpha1.MaintenanceStatus) bool {
 }
 
 func isReleased(s fettlev1alpha1.MaintenanceStatus) bool { return s.ReleaseTime != nil }
+
+func hasFailedRecheck(s fettlev1alpha1.MaintenanceStatus) bool {
+	return s.Recheck != nil && s.Recheck.Result == fettlev1alpha1.AttemptFailed
+}
 
 // waitsForJobOn looks for the pod's name, because a repair also waits while the controller first lists the pods.
 func waitsForJobOn(node string) func(fettlev1alpha1.MaintenanceStatus) bool {

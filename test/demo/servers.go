@@ -164,8 +164,9 @@ func (s *servers) cause(ctx context.Context, node, name string) error {
 	return s.fleet.SetCheck(ctx, i, symptom)
 }
 
-// fix replaces the faulty parts of a node, and switches it off meanwhile if one of them needs that.
-func (s *servers) fix(ctx context.Context, node string) error {
+// fix replaces the faulty parts of a node, and switches it off meanwhile if one of them needs that. With badSpare, its new GPUs
+// fail under load.
+func (s *servers) fix(ctx context.Context, node string, badSpare bool) error {
 	i, err := s.index(node)
 	if err != nil {
 		return err
@@ -186,7 +187,22 @@ func (s *servers) fix(ctx context.Context, node string) error {
 	if err := s.replaceParts(ctx, i, present); err != nil {
 		return err
 	}
+	if badSpare {
+		s.spoilSpares(i, present)
+	}
 	return s.fleet.Reboot(ctx, i, rebootTime)
+}
+
+// spoilSpares makes the GPUs that have replaced faulty ones fail under load, until the next fix.
+func (s *servers) spoilSpares(i int, replaced []fault) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, f := range replaced {
+		if f.part != "" && f.part != linkCard {
+			s.fleet.SetFailsUnderLoad(i, f.part, true)
+			s.faults[i] = append(s.faults[i], fault{part: f.part})
+		}
+	}
 }
 
 func (s *servers) replaceParts(ctx context.Context, i int, present []fault) error {

@@ -23,7 +23,8 @@ func TestDemo(t *testing.T) {
 		assertInOrder(t, out,
 			"Simulated:", "48 of 48 take pods", "Automatic, 0 of 48 nodes faulty",
 			"reboot: Succeeded", "default/train-gpu-b5", "$ kubectl fettle ticket gpu-b5",
-			"Node gpu-b5 is in service", "SIM-1311   SIM-9001", "gpu-driver is halted", "DriverNotLoaded", "rolled back to revision 1",
+			"Node gpu-b5 is in service", "SIM-1311   SIM-9001",
+			"--bad-spare", "serial SIM-9002", "1 of 8 GPUs failed the load test", "Node gpu-f8 is in service", "gpu-driver is halted", "DriverNotLoaded", "rolled back to revision 1",
 			"16 of 16 nodes complete", "48 of 48 take pods", "Nothing needs a person",
 			"$ kubectl fettle history --since 7d", "The records go back to", "GPU hours lost:", "BAD-ROLLOUT", "gpu-driver 1.1.0   4 ", "RDMA card SIM-1311")
 		if _, history, _ := strings.Cut(out, "history --since 7d"); regexp.MustCompile(`REPEAT-OFFENDER|DriverNotLoaded|WorkFailed`).MatchString(history) {
@@ -44,7 +45,7 @@ func TestDemo(t *testing.T) {
 		}
 		tutorial := codeBlocks(t, "docs/getting-started.md", "sh")
 		terminal(tutorial[0], "Action:", "replace the GPU", "SIM-1807", "Safe to switch off:  yes", "Fault: RowRemapFailed")
-		terminal(tutorial[1], "Node gpu-c2 is in service", "SIM-1807   SIM-9002")
+		terminal(tutorial[1], "Node gpu-c2 is in service", "SIM-1807   SIM-9004")
 		terminal("kubectl fettle reboot gpu-a7 --reason=test --when-idle --yes --wait", "Succeeded")
 		terminal("! fettle-demo break gpu-z9 fan", "gpu-a1 to gpu-f8")
 		terminal("! fettle-demo break gpu-a1 flood", "the faults are")
