@@ -13,6 +13,10 @@ const (
 	MaxGPUTestDuration     = 4 * time.Hour
 )
 
+// ReasonGPUsNeverTested is reported by a check of the kind gpu-test-schedule. No health gate counts it, because the test can only follow
+// the work that makes the GPUs usable.
+const ReasonGPUsNeverTested = "GPUsNeverTested"
+
 // GPUTest is a load test of all NVIDIA GPUs of a host.
 type GPUTest struct {
 	// duration is how long the GPUs are under load. The default is 1m.

@@ -21,6 +21,12 @@ func OnlyTestsGPUs(m *fettlev1alpha1.Maintenance) bool {
 	return actionAt(m, 0) == fettlev1alpha1.StepTestGPUs
 }
 
+// FoundFaultyGPU reports whether a planned load test has failed a GPU. The fault is the node's own, and a halt limits such tests.
+func FoundFaultyGPU(m *fettlev1alpha1.Maintenance) bool {
+	result := m.Status.GPUTest
+	return OnlyTestsGPUs(m) && !IsUrgent(m) && result != nil && result.Result == fettlev1alpha1.GPUTestFailed
+}
+
 // gpuTestOf returns the load test of a Maintenance, or nil. One that is its step also verifies the release of its quarantine.
 func gpuTestOf(m *fettlev1alpha1.Maintenance) *fettlev1alpha1.GPUTest {
 	if OnlyTestsGPUs(m) {
@@ -65,6 +71,9 @@ func (v *view) skipGPUTest(a *fettlev1alpha1.Attempt, why string) (skipped bool)
 	}
 	v.recordNotTested(why)
 	a.VerifyTime = &v.now
+	if hasActed(a) { // a new entry stops the test, and makes the agent run its checks
+		v.m.Status.Admission.ID += "-checks"
+	}
 	return true
 }
 

@@ -41,6 +41,7 @@ func TestGateComparesChecksAndDevices(t *testing.T) {
 		{name: "a newly unknown check", before: xid, after: check("gpu-nvml", "unknown", "CheckTimedOut"), want: "gpu-nvml is unknown"},
 		{name: "a degraded check becomes fatal", before: check("gpu-xid", "degraded", "X"), after: xid, want: "gpu-xid is fatal"},
 		{name: "a newly degraded check", before: xid, after: check("gpu-clocks", "degraded", "X")},
+		{name: "the first load test becomes due", before: check("tested", "unknown", "GPUTestNotReady"), after: check("tested", "fatal", "GPUsNeverTested")},
 		{name: "no verdict before", before: check("gpu-driver", "unknown", "Pending"), after: driver},
 		{name: "no report before", after: driver},
 		{name: "a GPU is lost in the reboot", before: &health{}, after: gpus(7, 7), want: "nodeagent inventory accept"},

@@ -105,3 +105,21 @@ func TestEveryGuardAgainstEveryKindOfWork(t *testing.T) {
 		}
 	}
 }
+
+func TestOnlyTheGPUTestOfANewNodeIgnoresWindows(t *testing.T) {
+	for name, tc := range map[string]struct {
+		neverServed, testsGPUs bool
+		want                   Reason
+	}{
+		"the test of a new node":             {neverServed: true, testsGPUs: true},
+		"the test of a node that has served": {testsGPUs: true, want: WindowClosed},
+		"other work on a new node":           {neverServed: true, want: WindowClosed},
+	} {
+		node := Node{Closed: "night", NeverServed: tc.neverServed}
+		admission := Admit(Fleet{Nodes: []Node{node}, Requests: []Request{{Name: "work", Kind: PlannedRepair, TestsGPUs: tc.testsGPUs}}}).Requests[0]
+		recheck := Recheck(node, Work{Kind: PlannedRepair, TestsGPUs: tc.testsGPUs})
+		if admission.Reason != tc.want || recheck.Reason != tc.want {
+			t.Errorf("%s: it waits for %q, and for %q once admitted; want %q", name, admission.Reason, recheck.Reason, tc.want)
+		}
+	}
+}

@@ -256,6 +256,8 @@ func (e expectation) unmet(now corev1.NodeCondition, is bool) string {
 		status = string(corev1.ConditionUnknown)
 	case now.Reason == fettlev1alpha1.ReasonAgentSilent:
 		return e.conditionType + " is unknown because the agent stopped reporting"
+	case now.Reason == fettlev1alpha1.ReasonGPUsNeverTested: // Regressions has the other checks of the condition
+		return ""
 	}
 	before := e.before
 	switch {

@@ -25,6 +25,7 @@ func HasOwnFault(h faults.Health, history []*fettlev1alpha1.Maintenance, now tim
 	}
 	return !slices.ContainsFunc(history, func(m *fettlev1alpha1.Maintenance) bool {
 		start := m.Status.StartTime
-		return !maintenance.IsUrgentRepair(m) && maintenance.Cordons(m) && (m.Status.Harmed || start != nil && !start.After(since))
+		isForFault := maintenance.IsUrgentRepair(m) || maintenance.FoundFaultyGPU(m)
+		return !isForFault && maintenance.Cordons(m) && (m.Status.Harmed || start != nil && !start.After(since))
 	}), time.Time{}
 }

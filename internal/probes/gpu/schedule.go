@@ -13,7 +13,7 @@ import (
 
 // Reasons reported by gpu-test-schedule checks.
 const (
-	GPUsNeverTested = "GPUsNeverTested"
+	GPUsNeverTested = fettlev1alpha1.ReasonGPUsNeverTested
 	GPUTestDue      = "GPUTestDue"
 	GPUTestNotReady = "GPUTestNotReady"
 )
