@@ -16,6 +16,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/agent/catalogue"
 	"github.com/fettle-dev/fettle/internal/decide/faults"
 	"github.com/fettle-dev/fettle/internal/decide/repair"
+	"github.com/fettle-dev/fettle/internal/gputest"
 	"github.com/fettle-dev/fettle/internal/probes/gpu"
 	"github.com/fettle-dev/fettle/internal/probes/runtime"
 	"github.com/fettle-dev/fettle/internal/reasons"
@@ -142,6 +143,12 @@ func TestPolicyDecides(t *testing.T) {
 		{gpu.GPUCallFailing, "degraded", 24 * time.Hour, ""},
 		{gpu.GPUMissing, "fatal", 10 * time.Minute, reboot},
 		{gpu.DriverLibraryMismatch, "fatal", 30 * time.Minute, reboot},
+		{"CUDAFailed", "fatal", 30 * time.Minute, reboot},
+		{"CUDANeverStarted", "degraded", 24 * time.Hour, ""},
+		{gputest.ReasonFailed, "fatal", 0, "Urgent quarantine"},
+		{gputest.ReasonSlow, "degraded", 0, "Urgent quarantine"},
+		{gputest.ReasonUnlikeOthers, "degraded", 24 * time.Hour, ""},
+		{gpu.GPUsNeverTested, "fatal", 24 * time.Hour, ""},
 		{gpu.RowRemapPending, "degraded", 0, reboot},
 		// These end an hour after their last event.
 		{gpu.InfiniBandPortErrors, "degraded", 30 * time.Minute, "Urgent quarantine"},
@@ -163,6 +170,7 @@ func TestPolicyDecides(t *testing.T) {
 		{gpu.InfiniBandPortLost, "fatal", 5 * time.Minute, ""},
 		// A driver is being installed.
 		{gpu.DriverLibraryMismatch, "fatal", 25 * time.Minute, ""},
+		{"CUDAFailed", "fatal", 25 * time.Minute, ""},
 		{gpu.NVMLFailed, "fatal", 25 * time.Minute, ""},
 		{gpu.FabricNotReady, "fatal", 25 * time.Minute, ""},
 		{gpu.DriverNotLoaded, "fatal", 24 * time.Hour, ""},

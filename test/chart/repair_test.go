@@ -64,6 +64,8 @@ func testStepPermissions(t *testing.T, c *cluster) {
 
 	for spec, want := range map[string]string{
 		maintenanceSpec(rebootStep+", {hold: {}}, {quarantine: {}}") + ", verify: {soak: 1m}": "",
+		maintenanceSpec("{testGPUs: {duration: 10m}}"):                                        "",
+		maintenanceSpec(rebootStep) + ", verify: {testGPUs: {}}":                              "",
 		maintenanceSpec(rebootStep + "," + packageStep):                                       needsPackage,
 		maintenanceSpec(rebootStep) + ", verify: {package: " + somePackage + "}":              needsPackage,
 		maintenanceSpec(restartStep):                                                          "maintenancesteps.fettle.dev/restartUnits",

@@ -12,6 +12,7 @@ import (
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/health"
+	"github.com/fettle-dev/fettle/internal/probes/gpu"
 )
 
 // SetCheck makes a check of node i fail until ClearCheck or Work.Cures clears it. It appears in the Host status, and
@@ -131,6 +132,8 @@ func (a *agent) currentConditions() []timedCondition {
 		}
 		if cause := a.causeOf(c.Type); cause != nil {
 			all[i].Condition = Condition{Type: c.Type, Status: corev1.ConditionFalse, Reason: cause.Reason, Message: cause.Message}
+		} else if a.awaitsFirstGPUTest(c.Type) {
+			all[i].Condition = Condition{Type: c.Type, Status: corev1.ConditionUnknown, Reason: gpu.GPUTestNotReady}
 		}
 	}
 	return all

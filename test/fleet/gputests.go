@@ -29,6 +29,8 @@ type GPUTester struct {
 	Unavailable string
 	// Skips is a reason to test nothing that only a test shows.
 	Skips string
+	// AwaitsDriver keeps the first test from being due, as when CUDA does not start yet.
+	AwaitsDriver bool
 	// Hangs keeps a test from ending until it is cancelled.
 	Hangs bool
 }
@@ -58,8 +60,10 @@ type gpuTests struct {
 // gpuTestRun is the load test of one attempt of a Maintenance.
 type gpuTestRun struct {
 	id, boot string
-	// due is zero for a test that hangs or has ended.
-	due    time.Time
+	// due is zero for a test that hangs.
+	due time.Time
+	// before has the host's faults at the start.
+	before []fettlev1alpha1.HostFault
 	result *fettlev1alpha1.GPUTestResult
 }
 
@@ -121,22 +125,24 @@ func (a *agent) gpuTestStatus() *fettlev1alpha1.HostGPUTest {
 // syncGPUTest starts, ends or cancels the load test of the HostWork. It returns when the test ends, or zero.
 func (w *worker) syncGPUTest(ctx context.Context, now time.Time) time.Time {
 	id, wanted := w.spec.WantedGPUTest()
-	if w.gpuTest == nil || w.gpuTest.id != id {
-		w.gpuTest = nil
-		if wanted != nil {
-			w.gpuTest = w.agent.startGPUTest(id, wanted.Load(), now)
-		}
+	if wanted != nil && (w.gpuTest == nil || w.gpuTest.id != id) {
+		w.gpuTest = w.agent.startGPUTest(id, wanted.Load(), now)
 	}
 	run := w.gpuTest
 	switch {
 	case run == nil, run.result != nil:
 		return time.Time{}
+	case run.id != id: // the Host keeps the result of the last test that has ended
+		run.result = &fettlev1alpha1.GPUTestResult{Result: fettlev1alpha1.GPUNotTested, Time: seconds(now), Message: "the GPUs were not tested: the test was cancelled"}
 	case run.boot != w.boot:
-		run.result = w.agent.endGPUTest(ctx, "the host has rebooted or crashed during the test")
+		run.result = w.agent.endGPUTest(ctx, run, "the host has rebooted or crashed during the test")
 	case run.due.IsZero(), run.due.After(now):
 		return run.due
 	default:
-		run.result = w.agent.endGPUTest(ctx, "")
+		if w.opts.UnderLoad != nil {
+			w.opts.UnderLoad(w.index)
+		}
+		run.result = w.agent.endGPUTest(ctx, run, "")
 	}
 	return time.Time{}
 }
@@ -165,7 +171,7 @@ func (a *agent) startGPUTest(id string, load time.Duration, now time.Time) *gpuT
 		return nil
 	}
 	a.gpuTests.runs++
-	run := &gpuTestRun{id: id, boot: a.bootIDLocked()}
+	run := &gpuTestRun{id: id, boot: a.bootIDLocked(), before: a.faults.List()}
 	switch {
 	case a.whyNoGPUTest() != "":
 		run.due = now
@@ -185,14 +191,14 @@ func (a *agent) whyNoGPUTest() string {
 }
 
 // endGPUTest stores and returns the result of a test. trouble is why it has none for any GPU, or "".
-func (a *agent) endGPUTest(ctx context.Context, trouble string) *fettlev1alpha1.GPUTestResult {
+func (a *agent) endGPUTest(ctx context.Context, run *gpuTestRun, trouble string) *fettlev1alpha1.GPUTestResult {
 	users := a.gpuUsers(ctx)
 	result := &fettlev1alpha1.GPUTestResult{Result: fettlev1alpha1.GPUNotTested, Time: seconds(time.Now())}
 	_ = a.change(ctx, func() { // the heartbeat retries a failed write
 		if why := cmp.Or(trouble, a.whyNoGPUTest()); why != "" {
 			result.Message = "the GPUs were not tested: " + why
 		} else {
-			result.GPUs = a.testGPUs(users)
+			result.GPUs = a.testGPUs(users, run.before)
 			result.Result, result.Message = summarizeGPUs(result.GPUs)
 		}
 		a.gpuTests.last = result
@@ -224,13 +230,13 @@ func (a *agent) gpuUsers(ctx context.Context) map[string]string {
 }
 
 // testGPUs returns the result of each GPU, and remembers the failures. a.mu must be held.
-func (a *agent) testGPUs(users map[string]string) (all []fettlev1alpha1.TestedGPU) {
+func (a *agent) testGPUs(users map[string]string, before []fettlev1alpha1.HostFault) (all []fettlev1alpha1.TestedGPU) {
 	if a.gpuTests.failed == nil {
 		a.gpuTests.failed = map[string]time.Time{}
 	}
 	for n, d := range a.gpus() {
 		tested := fettlev1alpha1.TestedGPU{Address: d.Address, Result: fettlev1alpha1.GPUTestPassed}
-		switch {
+		switch found := a.newFaultOn(d.Address, before); {
 		case users[d.Address] != "":
 			tested.Result = fettlev1alpha1.GPUNotTested
 			tested.Message = "the pod " + users[d.Address] + " has it"
@@ -239,6 +245,10 @@ func (a *agent) testGPUs(users map[string]string) (all []fettlev1alpha1.TestedGP
 			tested.Reason = gputest.ReasonFailed
 			tested.Message = wrongData
 			a.gpuTests.failed[d.Serial] = time.Now()
+		case found != nil:
+			tested.Result = fettlev1alpha1.GPUTestFailed
+			tested.Reason = found.Reason
+			tested.Message = "the check " + found.Check + " has found " + found.Describe() + " during the test"
 		default:
 			spread := int32((a.index + 3*n) % 7)
 			tested.Figures = healthyFigures
@@ -250,6 +260,20 @@ func (a *agent) testGPUs(users map[string]string) (all []fettlev1alpha1.TestedGP
 		all = append(all, tested)
 	}
 	return all
+}
+
+// newFaultOn returns an open fault of a GPU's hardware that is not open in before, or nil. a.mu must be held.
+func (a *agent) newFaultOn(address string, before []fettlev1alpha1.HostFault) *fettlev1alpha1.HostFault {
+	for _, f := range a.faults.List() {
+		isSame := func(old fettlev1alpha1.HostFault) bool {
+			return old.IsOpen() && old.Reason == f.Reason && old.Part == f.Part
+		}
+		counts := f.IsOpen() && !f.Silenced && f.Class.OfHardware()
+		if counts && f.Part == address && !slices.ContainsFunc(before, isSame) {
+			return &f
+		}
+	}
+	return nil
 }
 
 // summarizeGPUs returns the worst result, and a message that names the GPUs that have it.
@@ -308,6 +332,8 @@ func (a *agent) dueGPUTest(schedule GPUTestSchedule) *fettlev1alpha1.HostCheck {
 	switch status := a.gpuTestStatus(); {
 	case status == nil, status.Unavailable != "":
 		return nil
+	case status.Last == nil && a.gpuTests.AwaitsDriver:
+		c = Failure(gpu.Schedule.Name, gpu.GPUTestNotReady)
 	case status.Last == nil:
 		c = Failure(gpu.Schedule.Name, gpu.GPUsNeverTested)
 	case schedule.Every > 0 && time.Since(status.Last.Time.Time) >= schedule.Every:
@@ -316,10 +342,16 @@ func (a *agent) dueGPUTest(schedule GPUTestSchedule) *fettlev1alpha1.HostCheck {
 		return nil
 	}
 	c.Check = schedule.Name
-	if schedule.Severity == health.SeverityDegraded {
+	if isFatal(c) && schedule.Severity == health.SeverityDegraded {
 		c.Status = string(health.Degraded)
 	}
 	return &c
+}
+
+// awaitsFirstGPUTest reports whether the schedule makes a condition Unknown. a.mu must be held.
+func (a *agent) awaitsFirstGPUTest(condition string) bool {
+	isFed := condition == gpu.Schedule.Condition || condition == fettlev1alpha1.ConditionHealthy
+	return isFed && slices.ContainsFunc(a.checks, func(c fettlev1alpha1.HostCheck) bool { return c.Reason == gpu.GPUTestNotReady })
 }
 
 // setFound replaces what a check finds. With nil, it passes. a.mu must be held.
@@ -339,6 +371,20 @@ func (a *agent) release(selected func(fettlev1alpha1.HostFault) bool) {
 			if d.Address == f.Part {
 				delete(a.gpuTests.failed, d.Serial)
 			}
+		}
+	}
+}
+
+// SetPolicyTestsGPUs changes the shipped RepairPolicy as the Helm value repairPolicy.testGPUs does.
+func SetPolicyTestsGPUs(policy *fettlev1alpha1.RepairPolicy, tests bool) {
+	for i := range policy.Spec.Rules {
+		rule := &policy.Spec.Rules[i]
+		if !slices.Contains([]string{"gpu-broken", "gpu-reboot", "gpu-driver", "gpu-row-remap", "service-reboot"}, rule.Name) {
+			continue
+		}
+		rule.Verify = nil
+		if tests {
+			rule.Verify = &fettlev1alpha1.RepairVerification{Verification: fettlev1alpha1.Verification{TestGPUs: &fettlev1alpha1.GPUTest{}}}
 		}
 	}
 }

@@ -34,6 +34,9 @@ type Work struct {
 	// CheckTime returns how long the checks of node i take to run again after a task has succeeded. The agent reports them as
 	// Pending meanwhile. If nil, they take no time.
 	CheckTime func(i int) time.Duration
+	// UnderLoad is called near the end of a load test on node i. A GPU on which a check finds a new fault of hardware during the test
+	// fails it. It may block, and may be nil.
+	UnderLoad func(i int)
 	// Starts is called when a task starts on node i. It may be nil.
 	Starts func(i int, run Run)
 	// Resolves returns the digest of a version's tag in the registry of node i. If nil, the agents report no digests. A task
@@ -73,7 +76,7 @@ type worker struct {
 	boot       string                // the boot that states describes
 	states     map[string]*workState // by NodeWright name
 	retired    map[string]*workState // the last state of each NodeWright that has left the spec
-	gpuTest    *gpuTestRun           // nil unless the spec has a load test
+	gpuTest    *gpuTestRun           // the latest load test, or nil
 	target     *fettlev1alpha1.HostWork
 	reported   fettlev1alpha1.HostWorkStatus
 	reportedAt time.Time // time of the last status write

@@ -77,6 +77,14 @@ func testMaintenanceSchema(t *testing.T, c client.Client) {
 		{"steps: [{provider: {label: a, value: ''}}]", "provider.value"},
 		{"steps: [{reboot: {}, timeout: 0s}]", "timeout must be from 1s to 168h"},
 		{"steps: [{reboot: {}, timeout: 1d}]", "timeout must be from 1s to 168h"},
+		{"steps: [{testGPUs: {}}]", ""},
+		{"steps: [{testGPUs: {duration: 1s}}], verify: {testGPUs: {duration: 4h}}", ""},
+		{"steps: [{testGPUs: {duration: 999ms}}]", "duration must be from 1s to 4h"},
+		{"steps: [{testGPUs: {duration: 4h1s}}]", "duration must be from 1s to 4h"},
+		{"steps: [{testGPUs: {duration: 1d}}]", "duration must be from 1s to 4h"},
+		{"verify: {testGPUs: {duration: 0s}}", "duration must be from 1s to 4h"},
+		{"steps: [{reboot: {}}, {testGPUs: {}}]", "testGPUs must be the only step"},
+		{"steps: [{testGPUs: {}, reboot: {}}]", "exactly one of"},
 		{"steps: [{restartUnits: {units: [--force]}}]", "units[0]"},
 		{"steps: [{restartUnits: {units: ['a b']}}]", "units[0]"},
 		{"steps: [{runPackage: {image: a, version: latest}}]", "runPackage.version"},
@@ -129,6 +137,8 @@ func testRepairPolicySchema(t *testing.T, c client.Client) {
 			strings.Repeat("{check: c, reasons: [A], for: 1m},", 16), strings.Repeat("{external: {template: {apiVersion: a/v1, kind: ATemplate, name: a}}, timeout: 1h},", 8)))
 	}
 	checkCreates(t, c, "RepairPolicy", valid, []schemaCase{
+		{"rules: [{name: a, when: [{check: c}], steps: [{testGPUs: {}}]}], verify: {testGPUs: {duration: 5m}}", ""},
+		{"rules: [{name: a, when: [{check: c}], steps: [{testGPUs: {}}, {quarantine: {}}]}]", "testGPUs must be the only step"},
 		{"rules: [" + strings.Join(largest, ",") + "]", ""},
 		{"nodeSelector: null", "spec.nodeSelector: Required"},
 		{"mode: On", "spec.mode"},

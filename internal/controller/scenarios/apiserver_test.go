@@ -159,6 +159,10 @@ func keepsContract(t *testing.T, f *fixture) {
 var yamlBlock = regexp.MustCompile("(?sm)^ *```yaml\n(.*?)^ *```")
 
 func acceptsTheExamples(t *testing.T, f *fixture) {
+	for _, recipe := range []string{"weekly.yaml", "new-nodes.yaml"} {
+		_, err := f.plane.Kubectl(t.Context(), "apply", "--dry-run=server", "--server-side", "--filename="+repoRoot+gpuTestRecipes+recipe)
+		must.NoError(t, err)
+	}
 	for _, page := range []string{"guides/maintenance.md", "guides/repair.md", "guides/clouds.md", "guides/racks.md", "migrate/kured.md"} {
 		text, err := os.ReadFile(repoRoot + "docs/" + page)
 		must.NoError(t, err)

@@ -80,6 +80,8 @@ type fleetSetup struct {
 	providerKeys []string
 	// onlyPolicies leaves out the readiness rules and the selectors of jobs.
 	onlyPolicies bool
+	// schedule is a further check of the GPU nodes. It may be nil.
+	schedule *fleet.GPUTestSchedule
 	// taskFails, taskCures and beforeInstall may be nil.
 	taskFails     func(int, stages.Task) bool
 	taskCures     func(int, stages.Task) []string
@@ -120,7 +122,7 @@ func (s fleetSetup) run(t *testing.T, scenario func(*gpuFleet)) {
 func (g *gpuFleet) startNodes(s fleetSetup) {
 	g.Fleet = g.f.sim.StartFleet(fleet.Options{
 		Nodes: s.gpuNodes, GPUs: 2, Prefix: g.name + "-", Labels: map[string]string{corev1.LabelOSStable: "linux", "pool": g.name},
-		Booted: g.finishBoot, Work: &fleet.Work{Takes: s.onlyInterruptsTakeTime, Fails: s.taskFails, Cures: s.taskCures, Starts: g.recordTask},
+		GPUTestSchedule: s.schedule, Booted: g.finishBoot, Work: &fleet.Work{Takes: s.onlyInterruptsTakeTime, Fails: s.taskFails, Cures: s.taskCures, Starts: g.recordTask},
 		Customize: func(i int, n *corev1.Node) {
 			if s.nodesPerRack > 0 {
 				n.Labels[cliqueLabel] = rackName(i / s.nodesPerRack)

@@ -47,11 +47,16 @@ func (p *restorable) backUp(kindNames ...string) (saved []*unstructured.Unstruct
 // lose removes objects without the controller's cleanup, and starts a new leader.
 func (p *restorable) lose(objects []*unstructured.Unstructured) {
 	p.leader.Stop()
+	p.delete(objects)
+	p.leader = p.f.startController(p.t)
+}
+
+// delete removes objects despite their finalizers.
+func (p *restorable) delete(objects []*unstructured.Unstructured) {
 	for _, o := range objects {
 		must.NoError(p.t, p.Client.Patch(p.t.Context(), o.DeepCopy(), client.RawPatch(types.MergePatchType, []byte(`{"metadata":{"finalizers":null}}`))))
 		must.NoError(p.t, p.Client.Delete(p.t.Context(), o.DeepCopy()))
 	}
-	p.leader = p.f.startController(p.t)
 }
 
 // restore replaces objects with their backup. The controller has time to act after each.
