@@ -18,8 +18,8 @@ type fault struct {
 	incident
 	symptom
 	// node counts across all fleets.
-	node, slot                           int
-	needsTwoParts, hangsJobs, passesTest bool
+	node, slot                          int
+	needsTwoParts, hangsJobs, failsTest bool
 
 	// replaced is true after a replacement that has failed.
 	present, replaced bool

@@ -14,6 +14,7 @@ import (
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	readinessv1alpha1 "github.com/fettle-dev/fettle/api/readiness/v1alpha1"
+	"github.com/fettle-dev/fettle/test/fleet"
 	"github.com/fettle-dev/fettle/test/must"
 	"github.com/fettle-dev/fettle/test/programs"
 )
@@ -24,8 +25,7 @@ type values struct {
 		Spec *fettlev1alpha1.FleetPolicySpec `json:"spec"`
 	} `json:"fleetPolicy"`
 	RepairPolicy struct {
-		Spec          *fettlev1alpha1.RepairPolicySpec     `json:"spec"`
-		RuleOverrides map[string]fettlev1alpha1.RepairRule `json:"ruleOverrides"`
+		Spec *fettlev1alpha1.RepairPolicySpec `json:"spec"`
 	} `json:"repairPolicy"`
 }
 
@@ -55,30 +55,25 @@ func (r *replay) install() {
 	}
 
 	repairs := decode("deploy/repair/repairpolicy.yaml").(*fettlev1alpha1.RepairPolicy)
-	fleet := decode("deploy/rollouts/fleetpolicy.yaml").(*fettlev1alpha1.FleetPolicy)
+	fleetPolicy := decode("deploy/rollouts/fleetpolicy.yaml").(*fettlev1alpha1.FleetPolicy)
 	var v values
 	v.RepairPolicy.Spec = &repairs.Spec
-	v.FleetPolicy.Spec = &fleet.Spec
+	v.FleetPolicy.Spec = &fleetPolicy.Spec
 	must.NoError(r.t, yaml.Unmarshal(read("deploy/chart/values-gpu-fleet.yaml"), &v))
-	if r.mode == gpuTest {
-		must.NoError(r.t, yaml.Unmarshal(read("examples/gpu-test/after-repair-values.yaml"), &v))
-	}
+	fleet.SetPolicyTestsGPUs(repairs, r.mode == gpuTest)
 	if r.mode == dryRun {
 		repairs.Spec.Mode = fettlev1alpha1.RepairDryRun
 	}
 	r.rebootsFor = sets.New[string]()
 	for i := range repairs.Spec.Rules {
-		r.adapt(&repairs.Spec.Rules[i], v.RepairPolicy.RuleOverrides)
+		r.noteReboots(&repairs.Spec.Rules[i])
 	}
 	must.NoError(r.t, r.Create(r.t.Context(), repairs))
-	must.NoError(r.t, r.Create(r.t.Context(), fleet))
+	must.NoError(r.t, r.Create(r.t.Context(), fleetPolicy))
 }
 
-// adapt changes a rule for the mode, and notes the reasons for which it reboots.
-func (r *replay) adapt(rule *fettlev1alpha1.RepairRule, overrides map[string]fettlev1alpha1.RepairRule) {
-	if override, found := overrides[rule.Name]; found {
-		rule.Verify = override.Verify
-	}
+// noteReboots notes the reasons for which a rule reboots.
+func (r *replay) noteReboots(rule *fettlev1alpha1.RepairRule) {
 	if slices.ContainsFunc(rule.Steps, func(s fettlev1alpha1.MaintenanceStep) bool { return s.Reboot != nil }) {
 		for _, when := range rule.When {
 			r.rebootsFor.Insert(when.Reasons...)

@@ -84,6 +84,8 @@ func TestLosses(t *testing.T) {
 	const hour = time.Hour
 	transient := on(0, lostGPU, hour, 2*hour)
 	hidden := on(0, hardware("GPU", "GPU DBE(Double Bit ECC) > Threshold"), hour, 5*hour)
+	found := hidden
+	found.failsTest = true
 	hanging := on(0, deadLink, hour, 5*hour)
 	hanging.hangsJobs = true
 	falseAlarm := func(t faultType) []fault {
@@ -108,7 +110,8 @@ func TestLosses(t *testing.T) {
 			scenario{faults: []fault{on(0, lostGPU, hour, 5*hour)}}, toParts, 4.7, counts{visits: 1, parts: 1},
 		},
 		"a job makes no progress on a hidden fault": {scenario{faults: []fault{hidden}}, toWaiting, 2.5, counts{visits: 1, parts: 1}},
-		"the GPU test finds it sooner":              {scenario{faults: []fault{hidden}, mode: gpuTest}, toWaiting, 0.8, counts{visits: 1, parts: 1}},
+		"the GPU test finds it sooner":              {scenario{faults: []fault{found}, mode: gpuTest}, toWaiting, 0.8, counts{visits: 1, parts: 1}},
+		"the GPU test misses most such faults":      {scenario{faults: []fault{hidden}, mode: gpuTest}, toWaiting, 2.5, counts{visits: 1, parts: 1}},
 		"four nodes lose their work since the checkpoint": {
 			scenario{faults: []fault{on(0, outage, 2*hour, 3*hour)}, nodes: 4, operate: oneJob(day)}, toJobs, 4 * 52.0 / 60, counts{},
 		},

@@ -48,6 +48,6 @@ const (
 	// noFaultFoundTime is when the technician releases a node with nothing to replace. It exceeds returnTime, to hide no late return.
 	noFaultFoundTime = day
 
-	// The GPU test takes testTime, and misses one in testMissesOneIn faults that a reboot has hidden.
-	testTime, testMissesOneIn = 30 * time.Minute, 4
+	// The GPU test finds one in testFindsOneIn of the Xids and ECC errors that a reboot has hidden. It takes fleet.GPUTestTime.
+	testFindsOneIn = 4
 )

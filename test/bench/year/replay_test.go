@@ -97,6 +97,8 @@ func TestOutcomes(t *testing.T) {
 	doubleBit := on(0, hardware("GPU", "GPU DBE(Double Bit ECC) > Threshold"), hour, 5*hour)
 	twice := doubleBit
 	twice.needsTwoParts = true
+	testedTwice := twice
+	testedTwice.failsTest = true
 	fatal := on(0, hardware("GPU", "GPU xid Error"), hour, 2*hour)
 	fatal.reason = fatalXid
 	machineCheck := on(0, hardware("CPU", "Machine Check Exception ( Uncorrectable )"), hour, 5*hour)
@@ -147,6 +149,7 @@ func TestOutcomes(t *testing.T) {
 		"a reboot cures a short fault":   {scenario{faults: []fault{on(0, lostGPU, hour, 2*hour)}}, outcome{}},
 		"a fatal Xid needs a part":       {scenario{faults: []fault{fatal}}, outcome{parts: 1}},
 		"a part without a serial number": {scenario{faults: []fault{machineCheck}}, outcome{parts: 1}},
+		"the GPU test finds a bad part":  {scenario{faults: []fault{testedTwice}, length: 12 * day, mode: gpuTest}, outcome{parts: 2}},
 		"a reboot hides a bad part":      {scenario{faults: []fault{twice}, length: 12 * day}, outcome{badReturns: 1, parts: 2}},
 		"a busy node stays on":           {scenario{faults: []fault{on(0, hotGPU, hour, 5*hour)}, operate: oneJob(month)}, outcome{}},
 		"a fan is swapped under a job":   {scenario{faults: oneFan, operate: oneJob(month)}, outcome{parts: 1}},

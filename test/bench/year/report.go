@@ -58,6 +58,9 @@ func (s *score) print(w io.Writer, own result, all []result) error {
 	fmt.Fprintf(table, "Jobs: they ran for %.0f node-hours, and hung for %.0f.\n", s.busy, s.hung)
 	fmt.Fprintf(table, "Technician: %d parts, %d holds, %d visits with no fault found. Faults outlasted the trace's by %.0f node-hours.\n",
 		s.replacements, s.holds, s.noFaultFound, s.overdue)
+	if s.gpuTests > 0 {
+		fmt.Fprintf(table, "GPU tests: %d. They found %d faults.\n", s.gpuTests, s.failedGPUTests)
+	}
 	if s.rollouts > 0 {
 		fmt.Fprintf(table, "Rollouts: %d. They left healthy nodes idle for %.0f of %.0f hours, and threw away %.0f hours of work. Neither counts as lost.\n",
 			s.rollouts, s.rolloutIdle, s.healthy, s.rolloutWork)

@@ -17,7 +17,7 @@ const (
 	automatic mode = "Automatic"
 	// dryRun leaves the reboots to people. Fettle taints and writes tickets.
 	dryRun mode = "DryRun"
-	// gpuTest adds the guide's optional test before a node returns.
+	// gpuTest sets the Helm value repairPolicy.testGPUs, which is false in the other modes.
 	gpuTest mode = "GPUTest"
 	// withRollouts adds a rollout each month. The other modes have none, because one takes as long to simulate as months of faults.
 	withRollouts mode = "Rollouts"
@@ -93,7 +93,7 @@ func drawFaults(t trace, nodes int, seed uint64) (all []fault) {
 	fails := oneIn(random, failsOneIn)
 	hangs := oneIn(random, hangsOneIn)
 	isFatal := oneIn(random, fatalOneIn)
-	passesTest := oneIn(random, testMissesOneIn)
+	failsTest := oneIn(random, testFindsOneIn)
 	for _, i := range t {
 		server, _ := slices.BinarySearch(servers, i.server)
 		f := fault{incident: i, symptom: symptoms[i.faultType], node: places[server], slot: random.IntN(gpusPerNode)}
@@ -102,7 +102,7 @@ func drawFaults(t trace, nodes int, seed uint64) (all []fault) {
 		}
 		f.needsTwoParts = f.needsPart() && fails()
 		f.hangsJobs = f.halts && hangs()
-		f.passesTest = f.hiddenFor > 0 && f.needsPart() && passesTest()
+		f.failsTest = f.hiddenFor > 0 && f.needsPart() && failsTest()
 		all = append(all, f)
 	}
 	return append(all, drawFalseAlarms(all, nodes, seed)...)

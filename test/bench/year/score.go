@@ -39,6 +39,8 @@ type score struct {
 	rollouts, unfinished, halts int
 	// evictedForFalseAlarms counts the sound jobs that jobsEvicted leaves out.
 	evictedForFalseAlarms int
+	// gpuTests counts the load tests, and failedGPUTests the faults that they have found.
+	gpuTests, failedGPUTests int
 	// These count what people have done.
 	visits, replacements, holds, noFaultFound, manualReboots int
 	// notes describe each miss.

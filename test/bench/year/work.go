@@ -7,41 +7,35 @@ import (
 	"github.com/fettle-dev/fettle/test/fleet"
 )
 
-// work is how the simulated hosts run reboots and packages.
+// work is how the simulated hosts run reboots, packages and load tests.
 func (r *replay) work() *fleet.Work {
 	return &fleet.Work{
 		Takes:     taskTime,
 		CheckTime: func(int) time.Duration { return checkTime },
-		Fails: func(i int, task stages.Task) (fails bool) {
-			if m := r.machines[i]; isGPUTest(task) {
-				r.runInLoop(func() { m.change(func() { fails = m.testGPUs() }) })
-			}
-			return fails
-		},
+		UnderLoad: func(i int) { r.runInLoop(func() { r.machines[i].change(r.machines[i].testGPUs) }) },
 	}
 }
 
-// isGPUTest relies on the test being the only package besides that of the rollouts.
-func isGPUTest(task stages.Task) bool { return task.Stage == stages.Apply && task.Name != rolloutName }
-
 func taskTime(_ int, task stages.Task) time.Duration {
-	switch {
-	case task.Stage == stages.Interrupt:
+	if task.Stage == stages.Interrupt {
 		return rebootTime
-	case isGPUTest(task):
-		return testTime
 	}
 	return 0
 }
 
-// testGPUs reports whether the test's load brings back a fault that a reboot has hidden.
-func (m *machine) testGPUs() (fails bool) {
+// testGPUs brings back those faults that a reboot has hidden and that the load test finds.
+func (m *machine) testGPUs() {
+	m.r.score.gpuTests++
+	m.r.logf("%s has a GPU test", m.name)
 	for _, f := range m.faults {
-		if f.present && f.visible == never && f.part == gpu && !f.passesTest {
-			m.showAfter(f, 0)
-			fails = true
+		if f.present && f.visible == never && f.showsInTest() {
+			m.r.score.failedGPUTests++
+			m.r.logf("%s fault %q shows in the GPU test", m.name, f.name())
+			f.visible = m.r.now()
+			m.report()
 		}
 	}
-	m.r.logf("%s has had a GPU test; failed: %t", m.name, fails)
-	return fails
 }
+
+// showsInTest reports whether the load test finds a hidden fault. It ends before a GPU is hot.
+func (f *fault) showsInTest() bool { return f.part == gpu && f.hiddenFor == errorTime && f.failsTest }
