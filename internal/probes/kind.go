@@ -207,6 +207,8 @@ type Kind struct {
 	Replaceable bool
 	// DependsOn lists the checks that must pass for this one to have a result; see health.Check.
 	DependsOn []string
+	// OffWith names a check. Where that check is disabled, this one is disabled by default.
+	OffWith string
 	// Clearing determines how a fatal verdict is cleared. If it is empty, passing runs clear it.
 	Clearing health.Clearing
 	// Profiles maps a profile name to settings that override the defaults on hosts with that profile. Each value is a

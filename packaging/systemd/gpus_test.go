@@ -72,3 +72,41 @@ checks:
 	f.awaitVerdict(t, "gpu-nvml", "ok")
 	f.awaitVerdict(t, "gpu-devices", "ok")
 }
+
+// The agent's own unit may neither load nvidia-uvm, nor open it if it is loaded later. The command stores its result for that agent.
+func TestCUDAStartsOutsideTheShippedUnit(t *testing.T) {
+	tier.Root(t)
+	t.Parallel()
+	host := fakenvml.NewServer(t, fakenvml.EightGPUs[:2]...)
+	host.Library.Add("cuda.cgroup /run/cuda-cgroup")
+	f := &fixture{Machine: machines.ForTest(t, machines.Options{
+		Name: "cuda",
+		Binds: []machines.Bind{
+			{Source: programs.Path(t, "nodeagent"), Target: "/usr/bin/nodeagent"}, {Source: programs.Path(t, "nvmlprobe"), Target: "/usr/bin/nvmlprobe"},
+			{Source: host.Dir, Target: "/srv/host"},
+		},
+		Files: []machines.File{
+			{Path: "/etc/systemd/system/nodeagent.service", Text: read(t, "nodeagent.service")},
+			// The unit has a /proc of its own.
+			{Path: "/etc/systemd/system/nodeagent.service.d/driver.conf", Text: "[Service]\nBindReadOnlyPaths=/srv/host/proc/driver:/proc/driver\n"},
+		},
+	})}
+	f.exec(t, "sh", "-euc", `cd /srv/host
+mount -t tmpfs none /sys/block; for d in sys/bus sys/devices sys/module proc/driver; do mkdir -p /$d; mount --bind $d /$d; done
+cp dev/nvidia* /dev; cp usr/lib64/* /usr/lib64; systemctl restart nodeagent.service`)
+	f.awaitVerdict(t, "gpu-cuda", "ok")
+	if cgroup := f.exec(t, "cat", "/run/cuda-cgroup"); !strings.Contains(cgroup, "/fettle-command-") {
+		t.Errorf("CUDA has started in %s", cgroup)
+	}
+
+	f.exec(t, "sh", "-c", "echo 1.cuda.wrong fp64 >>/usr/lib64/scenario")
+	if out := f.exec(t, "sh", "-c", "nodeagent test-gpus --duration=1s; echo status $?"); !strings.Contains(out, "status 1") {
+		t.Errorf("test-gpus printed:\n%s", out)
+	}
+	f.awaitVerdict(t, "gpu-load-test", "fatal")
+	f.exec(t, "nodeagent", "clear-faults")
+	f.awaitVerdict(t, "gpu-load-test", "ok")
+	if failed := f.exec(t, "systemctl", "list-units", "--failed", "--no-legend", "fettle-*"); failed != "" {
+		t.Errorf("failed units:\n%s", failed)
+	}
+}

@@ -35,6 +35,9 @@ func TestReportWithFakeGPUs(t *testing.T) {
 			t.Errorf("the report lacks %q", want)
 		}
 	}
+	if strings.Contains(string(report), " of 0 checks") {
+		t.Error("a part has found no checks")
+	}
 	if t.Failed() {
 		t.Logf("%s", out)
 	}

@@ -37,12 +37,15 @@ type check struct {
 
 // gpuChecks returns the checks of the GPUs from the JSON of a command.
 func (s *suite) gpuChecks(ctx context.Context, args ...string) ([]check, error) {
-	var report struct{ Checks []check }
+	var report struct {
+		Checks []check
+		Health struct{ Checks []check } // in nodeagent status
+	}
 	out, failure := s.nodeagent(ctx, append(args, "--output=json")...).Output()
 	if err := json.Unmarshal(out, &report); err != nil {
 		return nil, fmt.Errorf("nodeagent %s: %w: %w", args[0], failure, err)
 	}
-	return slices.DeleteFunc(report.Checks, func(c check) bool { return !strings.HasPrefix(c.Name, "gpu-") }), nil
+	return slices.DeleteFunc(append(report.Checks, report.Health.Checks...), func(c check) bool { return !strings.HasPrefix(c.Name, "gpu-") }), nil
 }
 
 // expectNoAlarm prints the checks that do not pass, or with all each one. An alarm is a verdict that keeps jobs off the node.

@@ -23,7 +23,7 @@ import (
 // conditions are the condition types that built-in checks feed. They are part of the public API.
 var conditions = []string{
 	"fettle.dev/Healthy", "fettle.dev/AgentReady", "fettle.dev/GPUReady", "fettle.dev/KernelReady", "fettle.dev/NetworkReady",
-	"fettle.dev/RuntimeReady", "fettle.dev/StorageReady",
+	"fettle.dev/RuntimeReady", "fettle.dev/StorageReady", "fettle.dev/GPUsTested",
 }
 
 func TestKindsAreFullyDeclared(t *testing.T) {

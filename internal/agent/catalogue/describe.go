@@ -48,6 +48,9 @@ func describe(w io.Writer, kinds []probes.Kind, writeOptions func(*printer, prob
 		if len(k.DependsOn) > 0 {
 			p.printf(" Has no verdict while `%s` fails.", strings.Join(k.DependsOn, "` or `"))
 		}
+		if k.OffWith != "" {
+			p.printf(" Is disabled by default where `%s` is.", k.OffWith)
+		}
 		for _, name := range slices.Sorted(maps.Keys(k.Profiles)) {
 			p.printf(" With the profile `%s`: `%s`.", name, strings.Trim(k.Profiles[name], "{}"))
 		}

@@ -42,7 +42,7 @@ func TestCheckWithGPUs(t *testing.T) {
 		code     int
 		want     []string
 	}{
-		{name: "healthy", scenario: healthy, code: 0, want: []string{"gpu-devices fettle.dev/GPUReady ok OK NVML reaches 0000:1b:00.0", "healthy: 12 ok, 2 not applicable"}},
+		{name: "healthy", scenario: healthy, code: 0, want: []string{"gpu-devices fettle.dev/GPUReady ok OK NVML reaches 0000:1b:00.0", "healthy: 12 ok, 4 not applicable"}},
 		{name: "lost GPU", scenario: append(slices.Clone(healthy), "3.* 15"), code: 1,
 			want: []string{"gpu-devices fettle.dev/GPUReady fatal GPULost lost: GPU 0000:61:00.0", "gpu-memory fettle.dev/GPUReady ok", "unhealthy: 1 fatal"}},
 		{name: "the driver was updated without a reboot", scenario: append(slices.Clone(healthy), "nvmlInit_v2 18"), code: 1,

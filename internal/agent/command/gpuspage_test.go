@@ -75,7 +75,7 @@ func blocksDriverPod(t *testing.T, rule *readinessv1alpha1.NodeReadinessRule) bo
 // needNVML counts the checks that need NVML and whose Disabled setting equals disabled.
 func needNVML(c config.Config, disabled bool) (n int) {
 	for _, check := range c.Checks {
-		needs := check.Kind.Name == "gpu-nvml" || slices.Contains(check.Kind.DependsOn, "gpu-nvml")
+		needs := check.Kind.Name == "gpu-nvml" || check.Kind.OffWith == "gpu-nvml" || slices.Contains(check.Kind.DependsOn, "gpu-nvml")
 		if needs && check.Settings.Disabled == disabled {
 			n++
 		}

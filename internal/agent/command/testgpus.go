@@ -22,7 +22,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/gpureport"
 	"github.com/fettle-dev/fettle/internal/gputest"
 	"github.com/fettle-dev/fettle/internal/probes"
-	"github.com/fettle-dev/fettle/internal/probes/gpu"
+	gpuchecks "github.com/fettle-dev/fettle/internal/probes/gpu"
 	"github.com/fettle-dev/fettle/internal/terminal"
 )
 
@@ -97,7 +97,7 @@ func testGPUs(ctx context.Context, c config.Config, duration time.Duration, noti
 	})
 	progress := &testProgress{out: notices}
 	result, err := tester.Run(ctx, gputest.Request{
-		Duration: duration, Wait: gputest.DefaultWait, Pods: gpu.PodsForTest(env, parts), Progress: progress.begin,
+		Duration: duration, Wait: gputest.DefaultWait, Pods: gpuchecks.PodsForTest(env, parts), Progress: progress.begin,
 		Faults: func(ctx context.Context) []fettlev1alpha1.HostFault { return findGPUFaults(ctx, c, env, log) },
 	})
 	progress.end()
@@ -111,7 +111,7 @@ func testGPUs(ctx context.Context, c config.Config, duration time.Duration, noti
 func findGPUFaults(ctx context.Context, c config.Config, env probes.Env, log *slog.Logger) (faults []fettlev1alpha1.HostFault) {
 	env.NVIDIA.DropSamples()
 	passive := slices.DeleteFunc(slices.Clone(c.Checks), func(c config.Check) bool {
-		return c.Kind.Condition != gpu.LoadTest.Condition || c.Kind.Name == gpu.CUDA.Name || c.Kind.Name == gpu.LoadTest.Name
+		return c.Kind.Condition != gpuchecks.LoadTest.Condition || c.Kind.Name == gpuchecks.CUDA.Name || c.Kind.Name == gpuchecks.LoadTest.Name
 	})
 	for _, check := range runOnce(ctx, passive, env, log, hostKnowledge{}).Checks {
 		parts := check.Subjects

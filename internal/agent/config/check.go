@@ -153,6 +153,9 @@ func (c *Config) setDerivedDefaults(isSet func(path string) bool) {
 		if !isSet(at + ".staleAfter") {
 			s.StaleAfter = 3*s.Interval + s.Timeout
 		}
+		if other := c.check(c.Checks[i].Kind.OffWith); other != nil && !isSet(at+".disabled") {
+			s.Disabled = other.Settings.Disabled
+		}
 		if isSet(at + ".dependsOn") {
 			continue
 		}

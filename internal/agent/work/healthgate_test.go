@@ -69,7 +69,7 @@ func TestRegressions(t *testing.T) {
 
 func newTestHealthGate(t *testing.T, dir string) *healthGate {
 	t.Helper()
-	s := newHealthGate(filepath.Join(dir, baselineFile), func() {}, func(string) {}, slog.New(slog.DiscardHandler))
+	s := newHealthGate(filepath.Join(dir, baselineFile), func() {}, func([]string) {}, slog.New(slog.DiscardHandler))
 	s.load()
 	return s
 }
@@ -132,7 +132,7 @@ func TestHealthGateCountsRunsThatEndBeforeItLoads(t *testing.T) {
 	}
 	s.evaluate("gpu", true, time.Hour, nil, noon)
 
-	s = newHealthGate(filepath.Join(dir, baselineFile), func() {}, func(string) {}, slog.New(slog.DiscardHandler))
+	s = newHealthGate(filepath.Join(dir, baselineFile), func() {}, func([]string) {}, slog.New(slog.DiscardHandler))
 	s.recordRun("net", health.OK, noon.Add(time.Second))
 	s.setReport(report(verdicts{"net": health.OK}))
 	s.load()

@@ -37,7 +37,7 @@ func TestReleasedPlanStoreOpensWhole(t *testing.T) {
 }
 
 func TestHealthGateOfAReleaseKeepsWaiting(t *testing.T) {
-	gate := newHealthGate("testdata/44fdc58c/"+baselineFile, func() {}, func(string) {}, slog.New(slog.DiscardHandler))
+	gate := newHealthGate("testdata/44fdc58c/"+baselineFile, func() {}, func([]string) {}, slog.New(slog.DiscardHandler))
 	gate.load()
 	stored.EqualState(t, gate.file, gate.baselines)
 	if gate.waits["tuning"].since.IsZero() {

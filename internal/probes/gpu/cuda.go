@@ -50,6 +50,7 @@ var CUDA = probes.Define(probes.Kind{
 	Thresholds:     health.Thresholds{Failure: 3, Success: 1},
 	FailureSpacing: 10 * time.Second,
 	DependsOn:      []string{checkNVML},
+	OffWith:        checkNVML,
 	Replaceable:    true,
 }, func() NoOptions { return NoOptions{} }, func(env probes.Env, _ NoOptions) probes.Probe {
 	return probes.Func(func(ctx context.Context) health.Result { return checkStart(ctx, env) })

@@ -42,6 +42,7 @@ var LoadTest = probes.Define(probes.Kind{
 	Interval:    30 * time.Second,
 	Timeout:     sampleTimeout + 5*time.Second,
 	Thresholds:  health.Thresholds{Failure: 1, Success: 1},
+	OffWith:     checkNVML,
 	Replaceable: true,
 }, func() LoadTestOptions { return LoadTestOptions{} }, func(env probes.Env, _ LoadTestOptions) probes.Probe {
 	return probes.Func(func(ctx context.Context) health.Result { return reportFindings(ctx, env) })

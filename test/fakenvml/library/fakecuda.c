@@ -10,6 +10,8 @@
  *   1.cuda.lonely 1            the device cannot reach its peers
  *   1.cuda.integrated 1        its memory is the host's
  *   1.cuda.capability 70       its compute capability
+ *   1.cuda.causes LINE         the device's load adds a line to the scenario
+ *   cuda.cgroup /path          cuInit copies /proc/self/cgroup there
  *   cuda.log /path             each call of cuInit and cuDevicePrimaryCtxRetain appends a line there
  *   cuda.needs /dev/nvidia-uvm cuInit returns 999 without that file
  *
@@ -28,9 +30,18 @@ static double milliseconds;
 static int is(const device *d, const char *key, const char *value) { return of(d, key) && !strcmp(of(d, key), value); }
 static int number(const device *d, const char *key, int otherwise) { return of(d, key) ? atoi(of(d, key)) : otherwise; }
 
-static void record(const char *call) {
-	FILE *f = find("cuda.log") ? fopen(find("cuda.log"), "a") : NULL;
-	if (f) fprintf(f, "%s\n", call), fclose(f);
+static void append(const char *path, const char *line) {
+	FILE *f = path && line ? fopen(path, "a") : NULL;
+	if (f) fprintf(f, "%s\n", line), fclose(f);
+}
+
+static void record(const char *call) { append(find("cuda.log"), call); }
+
+static void record_cgroup(void) {
+	char text[4096] = "";
+	int file = open("/proc/self/cgroup", O_RDONLY);
+	if (read(file, text, sizeof text - 1) > 0) append(find("cuda.cgroup"), text);
+	close(file);
 }
 
 int cuInit(unsigned flags) {
@@ -38,6 +49,7 @@ int cuInit(unsigned flags) {
 	char uuid[96];
 	nvmlInit_v2();
 	record(__func__);
+	record_cgroup();
 	ENTER(NULL);
 	if (find("cuda.needs") && access(find("cuda.needs"), F_OK)) return UNKNOWN;
 	for (int i = 0; i < atoi(find("count")); i++) {
@@ -81,6 +93,7 @@ int cuCtxSetCurrent(device *context) { return current = context, SUCCESS; }
 
 int cuModuleLoadData(void **module, const char *ptx) {
 	ENTER(current);
+	append(scenario_path(), of(current, "cuda.causes"));
 	return strstr(ptx, ".target sm_75") ? SUCCESS : 218;
 }
 

@@ -41,15 +41,19 @@ static struct {
 static int count_lines;
 static device devices[MAX_DEVICES], parts[MAX_DEVICES][MAX_PARTS];
 
-static FILE *open_scenario(void) {
+static const char *scenario_path(void) {
+	static __thread char path[PATH_MAX];
 	Dl_info self;
-	char path[PATH_MAX], *slash;
-	FILE *f;
-	if (!dladdr((void *)open_scenario, &self)) abort();
+	char *slash;
+	if (!dladdr((void *)scenario_path, &self)) abort();
 	snprintf(path, sizeof path, "%s", self.dli_fname);
 	slash = strrchr(path, '/');
 	snprintf(slash ? slash + 1 : path, 16, "scenario");
-	f = fopen(path, "r");
+	return path;
+}
+
+static FILE *open_scenario(void) {
+	FILE *f = fopen(scenario_path(), "r");
 	if (!f) abort();
 	return f;
 }
