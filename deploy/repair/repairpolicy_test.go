@@ -45,7 +45,7 @@ func TestPolicyIsInDryRunAndNamesBuiltInReasons(t *testing.T) {
 	}
 }
 
-// Users' JSON patches, like that of examples/gpu-test, address the rules by index.
+// Users' JSON patches address the rules by index.
 func TestRulesKeepTheirPositions(t *testing.T) {
 	rules := shippedPolicy(t).Spec.Rules
 	for i, want := range []string{"gpu-broken", "gpu-reboot", "gpu-driver", "runtime", "service-part", "gpu-row-remap", "service-reboot", "service-host", "service-disk", "gpu-device-plugin",

@@ -1,4 +1,4 @@
-// Package gputest_test runs the example's script against stand-ins for DCGM. test/e2e/repair applies its recipes.
+// Package gputest_test runs the example's script against stand-ins for DCGM. test/e2e/repair runs it on a node.
 package gputest_test
 
 import (
@@ -15,12 +15,9 @@ import (
 )
 
 const dcgmi = `#!/bin/sh
-[ -z "$ENGINE" ] || [ -e "$GPU_TEST_DIR/engine" ] || exit 235
+[ -z "$ENGINE" ] || [ -e "$FAKE_DIR/engine" ] || exit 235
 [ "$*" != "discovery -l" ] || exit 0
-[ "$*" != "diag -r 1 -j" ] || exec cat "$GPU_TEST_DIR/level1"
-[ "$*" = "diag -r 2 -j" ] || exit 255
-: > "$GPU_TEST_DIR/loaded"
-[ -z "$KILL" ] || kill -KILL "$(cat "$GPU_TEST_DIR/pid")"
+[ "$*" = "diag -r 3 -j" ] || exit 255
 [ -z "$HANG" ] || exec sleep 600
 printf '%s' "$REPORT"
 exit "${STATUS:-0}"
@@ -28,7 +25,7 @@ exit "${STATUS:-0}"
 
 const hostEngine = `#!/bin/sh
 [ "$ENGINE" = stopped ] || exit 1
-if [ "$1" = --term ]; then rm "$GPU_TEST_DIR/engine"; else : > "$GPU_TEST_DIR/engine"; fi
+if [ "$1" = --term ]; then rm "$FAKE_DIR/engine"; else : > "$FAKE_DIR/engine"; fi
 `
 
 const (
@@ -63,7 +60,7 @@ func TestVerdicts(t *testing.T) {
 		"a pending row remap":         {report(fail(6, 10), skip, skip), "STATUS=226", "failed: software"},
 		"isolate without a report":    {"", "STATUS=205", "failed"},
 		"lost without a report":       {"", "STATUS=238", "failed"},
-		"an unknown mode":             {healthy, "GPU_TEST_MODE=x", "not tested: GPU_TEST_MODE"},
+		"a mode of version 1":         {healthy, "GPU_TEST_MODE=probe", "not tested: GPU_TEST_MODE"},
 		"persistence mode is off":     {report(fail(5, 3), pass, pass), "STATUS=226", "not tested: software: the cause"},
 		"a CUDA error":                {report(pass, fail(4, 6), `"status": "Fail"`), "STATUS=226", "not tested"},
 		"setup without a severity":    {report(`"status": "Fail", "warnings": "the cause"`, pass, pass), "STATUS=226", "not tested: software: the cause"},
@@ -135,7 +132,7 @@ func TestErrorsBlameTheGPUOrTheSetup(t *testing.T) {
 	}
 }
 
-func TestMissingBinaryIsNoFailure(t *testing.T) {
+func TestMissingBinaryIsNamed(t *testing.T) {
 	for _, binary := range []string{"dcgmi", "jq"} {
 		dir := fakeHost(t)
 		expect(t, dir, report(pass, pass, pass), "", "passed")
@@ -146,27 +143,23 @@ func TestMissingBinaryIsNoFailure(t *testing.T) {
 	}
 }
 
-func TestFailureLastsUntilANewTestPasses(t *testing.T) {
-	dir := fakeHost(t)
-	expect(t, dir, report(pass, pass, fail(2, 10)), "SKYHOOK_RESOURCE_ID=a", "failed: memory")
-	expect(t, dir, report(pass, pass, pass), "SKYHOOK_RESOURCE_ID=a", "failed: memory")
-	expect(t, dir, report(pass, skip, skip), "SKYHOOK_RESOURCE_ID=b", "failed: memory")
-	expect(t, dir, report(pass, pass, pass), "SKYHOOK_RESOURCE_ID=b", "passed")
-	expect(t, dir, report(pass, skip, skip), "SKYHOOK_RESOURCE_ID=c", "not tested")
-}
-
-// expect runs the script, and compares the start of its result and its exit status.
+// expect runs the script, and compares the start of its last line and its exit status.
 func expect(t *testing.T, dir, report, env, want string) {
 	t.Helper()
 	cmd := exec.CommandContext(t.Context(), "package/skyhook_dir/gpu-test.sh", "test")
-	cmd.Env = append(strings.Fields(env), "PATH="+dir, "GPU_TEST_DIR="+dir, "REPORT="+report)
+	scratch := t.TempDir()
+	cmd.Env = append([]string{"PATH=" + dir, "FAKE_DIR=" + dir, "TMPDIR=" + scratch, "REPORT=" + report, "GPU_TEST_DRIVER_WAIT=0"}, strings.Fields(env)...)
 	out, err := cmd.CombinedOutput()
-	result, _ := os.ReadFile(filepath.Join(dir, "result"))
-	if !strings.HasPrefix(string(result), want) || (err != nil) != strings.HasPrefix(want, "failed") {
+	lines := strings.Split(strings.TrimSpace(string(out)), "\n")
+	result := lines[len(lines)-1]
+	if !strings.HasPrefix(result, want) || (err == nil) != (want == "passed") {
 		t.Errorf("got %q and the error %v, want %q; output:\n%s", result, err, want, out)
 	}
 	if _, err := os.Stat(filepath.Join(dir, "engine")); err == nil {
 		t.Error("the script's host engine still runs")
+	}
+	if left, _ := os.ReadDir(scratch); len(left) > 0 {
+		t.Errorf("the script has left %v", left)
 	}
 }
 
@@ -177,7 +170,7 @@ func fakeHost(t *testing.T) string {
 	programs.TrackSources(t)
 	dir := t.TempDir()
 	err := errors.Join(os.WriteFile(dir+"/dcgmi", []byte(dcgmi), 0o700), os.WriteFile(dir+"/nv-hostengine", []byte(hostEngine), 0o700))
-	for tool := range strings.FieldsSeq("cat dirname find flock grep head jq mkdir mv rm sed sh sleep tail timeout") {
+	for tool := range strings.FieldsSeq("cat dirname grep jq mktemp rm sed sh sleep timeout") {
 		at, missing := exec.LookPath(tool)
 		err = errors.Join(err, missing, os.Symlink(at, filepath.Join(dir, tool)))
 	}

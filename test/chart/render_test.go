@@ -73,6 +73,7 @@ func TestOtherWaysToInstall(t *testing.T) {
 		"values that are null": {"--set=packagePolicy=null,repairPolicy=null,controller.medik8sLeases=null", "name: controller-leases.fettle.dev"},
 		"token audiences":      {"--set=agent.tokenAudiences={https://a.example}", `"[\"https://a.example\"]"`},
 		"no node selector":     {"--set=agent.nodeSelector=null", "kind: DaemonSet"},
+		"the DCGM package":     {"--values=../../examples/gpu-test/values.yaml", "registry.example.com/gpu-test"},
 		"OpenShift":            {"--api-versions=security.openshift.io/v1", "system:openshift:scc:privileged"},
 		"a subset of the pool": {"--set=agent.nodeSelector.pool=gpu", "matchLabels:\n      pool: gpu"},
 	} {
@@ -94,14 +95,6 @@ func TestOtherWaysToInstall(t *testing.T) {
 		})
 	}
 
-	t.Run("the values and the patch of the GPU test give the same rules", func(t *testing.T) {
-		const recipe = "../../examples/gpu-test/after-repair"
-		patched := c.kubectl(t, "patch", repairPolicy, "--type=json", "--patch-file="+recipe+".yaml", "--dry-run=server", "--output=jsonpath={.spec}")
-		out, err := render(t, "--values="+recipe+"-values.yaml", "--show-only=templates/optional/repairpolicy.yaml")
-		must.NoError(t, err)
-		must.NoError(t, c.Apply(t.Context(), write(t, out)))
-		c.expect(t, repairPolicy, "{.spec}", patched)
-	})
 	t.Run("the GPU patch has the privileges of the chart's GPU pods", func(t *testing.T) {
 		out, err := render(t, "--show-only=templates/agent/daemonset.yaml")
 		must.NoError(t, err)

@@ -96,7 +96,7 @@ func TestExamplePackageHasNoFindings(t *testing.T) {
 	runPackage(t, "lint ../../../examples/hello/package -f ../../../examples/hello/nodewright.yaml --strict", 0)
 	runPackage(t, "lint ../../../examples/gpu-reset/package --strict", 0)
 	runPackage(t, "lint ../../../examples/gpu-bug-report/package --strict", 0)
-	runPackage(t, "lint ../../../examples/gpu-test/package -f ../../../examples/gpu-test/new-nodes.yaml --strict", 0)
+	runPackage(t, "lint ../../../examples/gpu-test/package --strict", 0)
 }
 
 func TestPackageBuild(t *testing.T) {

@@ -1,7 +1,6 @@
 package scenarios
 
 import (
-	"cmp"
 	"os"
 	"strings"
 	"testing"
@@ -24,8 +23,7 @@ func TestBusyNodeBlocksNoOtherUnderADocumentedPolicy(t *testing.T) {
 		policy, fleetSpec string
 		check, reason     string
 	}{
-		"docs/migrate/kured.md":         {"os-updates", "{}", "reboot-required", "RebootRequired"},
-		"examples/gpu-test/weekly.yaml": {"gpu-test", "{podNonInterruptLabels: {matchLabels: {app: training}}}", "gpu-test-due", "GPUTestDue"},
+		"docs/migrate/kured.md": {"os-updates", "{}", "reboot-required", "RebootRequired"},
 	} {
 		t.Run(file, func(t *testing.T) {
 			raw, err := os.ReadFile(repoRoot + file)
@@ -34,7 +32,7 @@ func TestBusyNodeBlocksNoOtherUnderADocumentedPolicy(t *testing.T) {
 			for _, block := range yamlBlock.FindAllStringSubmatch(string(raw), -1) {
 				manifests = append(manifests, helm.AsManifest(block[1]))
 			}
-			manifest := cmp.Or(strings.Join(manifests, "---\n"), string(raw))
+			manifest := strings.Join(manifests, "---\n")
 			untilWindow := 90 * time.Minute // the window of kured.md opens at 01:00 UTC on the first simulated day
 			simulate(t, func(t *testing.T, f *fixture) {
 				time.Sleep(untilWindow)
@@ -49,8 +47,6 @@ func TestBusyNodeBlocksNoOtherUnderADocumentedPolicy(t *testing.T) {
 					}
 					f.create(t, job)
 					for i := range p.Size() { // the busy node has its turn before the other one needs work
-						p.label(p.Name(i), "nvidia.com/gpu.present", "true")
-						time.Sleep(time.Minute) // for the rollout of a probe
 						must.NoError(p.t, p.SetCheck(t.Context(), i, fettlev1alpha1.HostCheck{Check: tc.check, Status: "degraded", Reason: tc.reason}))
 						time.Sleep(5 * time.Minute)
 					}

@@ -3,7 +3,6 @@ package karpenter
 import (
 	"context"
 	"errors"
-	"os"
 	"slices"
 	"strings"
 	"sync"
@@ -38,7 +37,6 @@ func TestNewNodes(t *testing.T) {
 		"limit":      replacesAtMostThree,
 		"driver":     waitsForDriver,
 		"reboot":     preparesOneNode,
-		"gpu-test":   runsTheGPUTest,
 		"quarantine": preparesNodeAfterQuarantine,
 		"replace":    deletesFaultyNode,
 		"auto-taint": reportsMissingStartupTaint,
@@ -123,17 +121,6 @@ spec: {nodeName: %s, terminationGracePeriodSeconds: 0, containers: [{name: early
 	await.Within(waitLimit).For(p.t, "the drain", p.hasScheduled(0))
 	p.stays(quietTime, p.has(0, cordoned))
 	await.Within(waitLimit).For(p.t, "the pod to run", p.hasScheduled(1), p.hasLaunched(1), p.hasNoAdvice)
-}
-
-func runsTheGPUTest(p *pool) {
-	example, err := os.ReadFile(p.Path("examples/gpu-test/new-nodes.yaml"))
-	must.NoError(p.t, err)
-	p.apply("%s", example)
-	p.start(startupTaint, sound)
-	p.submit(1)
-	await.Within(waitLimit).For(p.t, "the node", p.hasLaunched(1))
-	p.kubectl("label", "node", p.first(), "nvidia.com/gpu.present=true")
-	await.Within(waitLimit).For(p.t, "the pod to run", p.hasScheduled(1), p.hasLaunched(1))
 }
 
 func preparesNodeAfterQuarantine(p *pool) {

@@ -49,9 +49,7 @@ await_driver() {
 	done
 }
 
-gpus_in_use() { timeout -k 5 60 nvidia-smi --query-compute-apps=pid --format=csv,noheader | grep -q '^[0-9]'; }
-
-# start_dcgm SECONDS waits that long for the driver, and provides a host engine until the script exits.
+# start_dcgm SECONDS waits that long for the driver, and starts a host engine if none responds.
 start_dcgm() {
 	# The image's home directory is the host's root directory.
 	[ -z "$host" ] || export HOME=/tmp
@@ -66,30 +64,26 @@ start_dcgm() {
 		return 1
 	fi
 	! timeout -k 5 60 dcgmi discovery -l > /dev/null 2>&1 || return 0
-	timeout -k 5 60 nv-hostengine 9>&- || return 1
-	trap 'timeout -k 5 60 nv-hostengine --term > /dev/null 2>&1 || true' EXIT
+	timeout -k 5 60 nv-hostengine || return 1
+	own_engine=true
 }
 
-# diagnose LEVEL SECONDS REPORT also sets $status to the exit status of dcgmi.
+stop_dcgm() { [ -z "${own_engine:-}" ] || timeout -k 5 60 nv-hostengine --term > /dev/null 2>&1 || true; }
+
+# diagnose LEVEL SECONDS also prints DCGM's report.
 diagnose() {
 	status=0
-	timeout -k 30 "$2" dcgmi diag -r "$1" -j > "$dir/$3" || status=$?
-	verdict=$(sed -n '/^[[:space:]]*{/,$p' "$dir/$3" | jq -r -s --argjson status "$status" --argjson level "$1" -f "$here/verdict.jq") ||
+	timeout -k 30 "$2" dcgmi diag -r "$1" -j > "$dir/report" || status=$?
+	printf '%s\n' "$(cat "$dir/report")"
+	verdict=$(sed -n '/^[[:space:]]*{/,$p' "$dir/report" | jq -r -s --argjson status "$status" -f "$here/verdict.jq") ||
 		verdict="not tested: the report is not valid"
-	see="see ${dir#"$host"}/$3"
 	case $status:$verdict in
 	*:failed* | 0:*) ;;
 	226:"passed except"*) verdict=passed ;;
-	205:*) verdict="failed: DCGM reports that a GPU must be isolated; $see" ;;
-	237:* | 238:*) verdict="failed: DCGM reports that a GPU is lost or needs a reset; $see" ;;
+	205:*) verdict="failed: DCGM reports that a GPU must be isolated" ;;
+	237:* | 238:*) verdict="failed: DCGM reports that a GPU is lost or needs a reset" ;;
 	124:*) verdict="not tested: dcgmi did not finish within $2 seconds" ;;
-	*:passed*) verdict="not tested: dcgmi exited with status $status; $see" ;;
-	*) verdict="$verdict; dcgmi exited with status $status; $see" ;;
+	*:passed*) verdict="not tested: dcgmi exited with status $status" ;;
+	*) verdict="$verdict; dcgmi exited with status $status" ;;
 	esac
-}
-
-# is_testable runs level 1, which checks the setup. A hardware fault that it finds is a reason for the test.
-is_testable() {
-	diagnose 1 120 probe.json
-	[ "${verdict%%:*}" != "not tested" ]
 }

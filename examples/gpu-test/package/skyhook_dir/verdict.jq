@@ -1,5 +1,5 @@
 # Reduces the report of dcgmi diag to one line that starts with "passed", "failed" or "not tested". $status is the exit status of
-# dcgmi, and $level the level that it ran. The IDs, severities and categories of errors are those of dcgm_errors.h.
+# dcgmi. The IDs, severities and categories of errors are those of dcgm_errors.h.
 
 # The text of an error has the key "warnings" in the Deployment tests of DCGM 3.3. Earlier versions have only a text.
 def errors:
@@ -54,10 +54,10 @@ def describe: map("\(.name): \(.errors | map(.text) | unique | join(" "))") | jo
   elif any($errors[]; names_hardware) then "failed: \($errors | join(" "))"
   elif $failures != [] then "not tested: \($failures | describe)"
   elif $errors != [] then "not tested: \($errors[0])"
-  elif $level == 1 and any($tests[].results[]?; .status | IN("Pass", "Warn")) then $passed
   elif $gpus == [] then "not tested: the report has no hardware test"
   elif all($gpus[]; any(.[]; .active and (.status | IN("Pass", "Warn")))) then $passed
   else "not tested: all hardware tests of a GPU were skipped"
   end
-| .[:500]
+# The message of a failed step keeps only the last 400 or so bytes of its output.
+| .[:300]
 | gsub("[[:cntrl:]]"; " ")

@@ -19,14 +19,13 @@ const (
 [ "$1" != --term ] || exec rm /tmp/engine
 [ -z "$(LD_PRELOAD='libnvidia-ml.so.1 libcuda.so.1' cat /dev/nvidiactl /var/run/nvidia-persistenced/socket 2>&1)" ] && : > /tmp/engine
 `
-	// dcgmi reports the status in the host's /var/lib/diag for one hardware test. With MIG, no level runs.
+	// dcgmi reports the status in the host's /var/lib/diag for one hardware test.
 	dcgmi = `#!/bin/sh
 [ -e /tmp/engine ] || exit 235
 [ "$1" = diag ] || exit 0
-category=Hardware status=$(cat /root/var/lib/diag)
-[ $status != MIG ] || { echo '{"DCGM Diagnostic": {"runtime_error": "MIG is enabled"}}'; exit 226; }
-[ "$3" != 1 ] || category=Deployment status=Pass
-printf '{"DCGM Diagnostic": {"test_categories": [{"category": "%s", "tests": [{"name": "memory", "results": [{"entity_id": 0, "status": "%s"}]}]}]}}' $category $status
+status=$(cat /root/var/lib/diag)
+printf 'a long report must not hide the result %0400d\n' 1 2 3 4 5 6 7 8 9
+printf '{"DCGM Diagnostic": {"test_categories": [{"category": "Hardware", "tests": [{"name": "memory", "results": [{"entity_id": 0, "status": "%s"}]}]}]}}' $status
 [ $status != Fail ] || exit 226
 `
 	// startDriver mounts a root file system with its own /dev, as the GPU Operator's driver container does. Its C library does not work
@@ -47,11 +46,10 @@ mount --rbind /run/container /run/nvidia/driver
 	enableDriver = `printf '[Service]\nType=oneshot\nExecStart=/usr/bin/start-driver\n[Install]\nWantedBy=multi-user.target\n' > /etc/systemd/system/driver.service
 systemctl enable --now driver`
 	installHostDriver = `cd /run/container; cp -dR --parents usr/bin/nvidia-smi usr/lib/*/libnvidia-* usr/lib/*/libcuda.* dev/nvidiactl run/nvidia-persistenced /`
-	removeHostDriver  = `rm -r /usr/bin/nvidia-smi /usr/lib/*/libnvidia-* /usr/lib/*/libcuda.* /dev/nvidiactl /run/nvidia-persistenced`
 
 	// buildLayer does what the example's Dockerfile does, on a base of this computer's tools.
 	buildLayer = `mkdir -p root/bin root/tmp root/var; cd root; ln -s /run var/run; mv ../dcgmi ../nv-hostengine bin
-for tool in cat dirname find flock grep head jq ln mkdir mount mv rm sed sh sleep tail timeout; do
+for tool in cat dirname grep jq ln mkdir mktemp mount rm sed sh sleep timeout; do
 	cp "$(command -v $tool)" bin/$tool
 	cp --parents $(ldd bin/$tool | grep -o '/[^ ]*') .
 done
@@ -60,20 +58,20 @@ sed -n 's|^RUN \(sed .*\) /|\1 |p' "$0/Dockerfile" | sh -e
 tar -cf ../layer.tar .`
 )
 
-// buildImage returns the package examples/gpu-test with stand-ins for DCGM.
-func (r recipes) buildImage() v1.Image {
-	r.t.Helper()
-	dir := r.t.TempDir()
-	must.NoError(r.t, os.WriteFile(filepath.Join(dir, "dcgmi"), []byte(dcgmi), 0o755))
-	must.NoError(r.t, os.WriteFile(filepath.Join(dir, "nv-hostengine"), []byte(hostEngine), 0o755))
-	build := exec.CommandContext(r.t.Context(), "sh", "-ec", buildLayer, r.Path("examples/gpu-test"))
+// buildDCGMImage returns the package examples/gpu-test with stand-ins for DCGM.
+func (c cluster) buildDCGMImage() v1.Image {
+	c.t.Helper()
+	dir := c.t.TempDir()
+	must.NoError(c.t, os.WriteFile(filepath.Join(dir, "dcgmi"), []byte(dcgmi), 0o755))
+	must.NoError(c.t, os.WriteFile(filepath.Join(dir, "nv-hostengine"), []byte(hostEngine), 0o755))
+	build := exec.CommandContext(c.t.Context(), "sh", "-ec", buildLayer, c.Path("examples/gpu-test"))
 	build.Dir = dir
 	if out, err := build.CombinedOutput(); err != nil {
-		r.t.Fatalf("build the image (tools/prepare installs jq): %v: %s", err, out)
+		c.t.Fatalf("build the image (tools/prepare installs jq): %v: %s", err, out)
 	}
 	layer, err := tarball.LayerFromFile(filepath.Join(dir, "layer.tar"))
-	must.NoError(r.t, err)
+	must.NoError(c.t, err)
 	image, err := mutate.AppendLayers(empty.Image, layer)
-	must.NoError(r.t, err)
+	must.NoError(c.t, err)
 	return image
 }
