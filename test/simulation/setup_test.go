@@ -21,6 +21,8 @@ type setup struct {
 	size, members int
 	// gpuNodes is positive in a cluster with the shipped manifests, which replace the policies below. Those nodes come first.
 	gpuNodes int
+	// testsGPUs adds the load test to the shipped rules, as the Helm value repairPolicy.testGPUs does.
+	testsGPUs bool
 	// rackSize is positive if the GPU nodes are in whole racks.
 	rackSize int
 	// checkTime is the least time that the checks take to run again after a task.

@@ -6,6 +6,10 @@ import (
 	"strings"
 	"time"
 
+	"sigs.k8s.io/yaml"
+
+	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/test/fleet"
 	"github.com/fettle-dev/fettle/test/must"
 	"github.com/fettle-dev/fettle/test/simulation/promises"
 )
@@ -40,9 +44,38 @@ func (w *world) installShipped() {
 		disruption += "\n    wholeRacks: true\n    topologyKey: " + promises.CliqueLabel
 	}
 	w.commit(read("rollouts/fleetpolicy", "  disruption:", disruption, "\nspec:", "\nspec:\n  podNonInterruptLabels: "+jobSelector))
-	w.commit(read("repair/repairpolicy", "name: default", "name: "+repairPolicy.Name, "mode: DryRun", "mode: Automatic"))
+	policy := read("repair/repairpolicy", "name: default", "name: "+repairPolicy.Name, "mode: DryRun", "mode: Automatic")
+	if w.setup.testsGPUs {
+		policy = w.withGPUTests(policy)
+	}
+	w.commit(policy)
 	for _, rule := range []string{"gpu-hardware", "hardware-service", "network-ready", "storage-bootstrap"} {
 		w.commit(read("examples/" + rule))
+	}
+}
+
+func (w *world) withGPUTests(manifest string) string {
+	policy := &fettlev1alpha1.RepairPolicy{}
+	must.NoError(w.t, yaml.UnmarshalStrict([]byte(manifest), policy))
+	fleet.SetPolicyTestsGPUs(policy, true)
+	changed, err := yaml.Marshal(policy)
+	must.NoError(w.t, err)
+	return string(changed)
+}
+
+func shippedWithGPUTests(s *setup) {
+	shipped(8, 2)(s)
+	s.testsGPUs = true
+}
+
+// testGPUs requests load tests beside a repair that has one. Some nodes have no GPUs, and some agents cannot finish a test.
+func (w *world) testGPUs(d dice) {
+	w.fail(promises.GPULost, byReboot, 0)
+	for range 4 {
+		m := w.anyMachine(d)
+		tester := pick(d, fleet.GPUTester{}, fleet.GPUTester{}, fleet.GPUTester{IsOlderAgent: true}, fleet.GPUTester{Skips: "simulated"}, fleet.GPUTester{Hangs: true})
+		_ = m.agents.Load().SetGPUTester(w.t.Context(), m.index, tester) // the agent repeats a write that fails
+		w.request(d, m, "{testGPUs: {}}")
 	}
 }
 

@@ -105,6 +105,7 @@ var themes = []theme{
 	{protection: promises.SilencedFault, also: promises.SilencedReturn, opening: (*world).silenceFalseAlarms, shape: shipped(8, 0)},
 	{protection: promises.CrashedPod, also: promises.CrashInStorm, opening: (*world).crashAloneThenInStorm, shape: shipped(4, 0)},
 	{protection: promises.LastingTicket, opening: (*world).failBeyondRepairs, shape: shipped(8, 0)},
+	{opening: (*world).testGPUs, shape: shippedWithGPUTests},
 }
 
 func (th theme) protections() []promises.Protection {

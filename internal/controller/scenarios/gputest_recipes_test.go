@@ -152,3 +152,21 @@ func TestNewNodesDoNotWaitForeverForTheirTest(t *testing.T) {
 		joined.after(3*gpuTestTime, joined.closed().none(), joined.testedTimes(1).are(0))
 	})
 }
+
+// The test itself may be what is wrong, so further nodes wait for a person.
+func TestThreeFailedGPUTestsHaltTheRule(t *testing.T) {
+	t.Parallel()
+	tier.Integration(t)
+	fleetSetup{gpuNodes: 8}.run(t, func(g *gpuFleet) {
+		joined := g.acceptNodes(10, func(joined *gpuFleet) {
+			joined.weaken(span(0, 6)...)
+			joined.setTester(9, fleet.GPUTester{AwaitsDriver: true})
+			joined.forbidUntestedJobs()
+		})
+		joined.after(gpuTestTime, joined.open().are(6, 7, 8), joined.cordons().are(span(0, 6)...))
+		joined.setTester(9, fleet.GPUTester{})
+		joined.after(time.Hour, joined.open().are(6, 7, 8), joined.testedTimes(0).are(9))
+		joined.resumePolicy()
+		joined.after(gpuTestTime, joined.open().are(6, 7, 8, 9))
+	})
+}

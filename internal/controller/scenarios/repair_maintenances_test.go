@@ -19,8 +19,8 @@ import (
 
 const (
 	reboot = "[{reboot: {}}]"
-	// rebooted and restarted are Maintenances whose first step has worked.
-	rebooted, restarted = "Succeeded/Verified reboot=Succeeded", "Succeeded/Verified restartUnits=Succeeded"
+	// rebooted and restarted are Maintenances whose first step has worked. A load test may follow the reboot.
+	rebooted, restarted = "Succeeded/Verified reboot=Succeeded*", "Succeeded/Verified restartUnits=Succeeded"
 )
 
 func sharesTheBudget(p *pool) {
