@@ -21,6 +21,7 @@ func TestGPUTestsInRepairs(t *testing.T) {
 		"an untested repair is a cure":                    relapsesAfterAnUntestedRepair,
 		"a test that hangs returns the node":              returnsAfterATestThatHangs,
 		"a bad spare stays, and a good one returns":       rejectsABadSpare,
+		"an outage after a pass only delays the return":   returnsAfterAnOutageInTheSoak,
 		"a release by hand tests the spare":               rejectsABadSpareOnRelease,
 		"a failure after a reboot ends with a good spare": replacesAGPUThatFailsAfterAReboot,
 		"a release leaves out the GPUs of jobs":           releasesBesideJobs,
@@ -82,6 +83,16 @@ func rejectsABadSpare(g *gpuFleet) {
 	end()
 	g.swapGPU(0, false)
 	g.after(gpuTestTime, g.closed().none(), g.testedTimes(3).are(0))
+}
+
+func returnsAfterAnOutageInTheSoak(g *gpuFleet) {
+	g.quarantineFirst(failedRemap)
+	g.swapGPU(0, false)
+	g.after(2*time.Minute, g.shows("host/"+g.Name(0), "{.status.gpuTest.last.result}", "Passed"), g.cordons().are(0))
+	g.powerOff(0)
+	g.after(time.Hour, g.cordons().are(0))
+	g.powerOn(0)
+	g.after(2*gpuTestTime, g.closed().none())
 }
 
 func rejectsABadSpareOnRelease(g *gpuFleet) {

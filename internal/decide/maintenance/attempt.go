@@ -223,6 +223,6 @@ func (v *view) requestState() (done bool, failure string, wait fettlev1alpha1.Wa
 // activeTestFailed reports whether the ladder continues because of an active test, which no check may show.
 func (v *view) activeTestFailed() bool {
 	return slices.ContainsFunc(v.m.Status.Attempts, func(a fettlev1alpha1.Attempt) bool {
-		return isTest(&a) && hasEnded(&a) && !a.Passed()
+		return v.isFailedTest(&a) && hasEnded(&a) && !a.Passed()
 	})
 }

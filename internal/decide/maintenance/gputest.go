@@ -124,6 +124,13 @@ func (v *view) gpuOutcome() fettlev1alpha1.GPUTestOutcome {
 	return v.m.Status.GPUTest.Result
 }
 
+// isFailedTest reports whether an attempt that has not passed counts as a failed active test. A load test has its own result, and the
+// node may only have failed the health gate after it.
+func (v *view) isFailedTest(a *fettlev1alpha1.Attempt) bool {
+	onlyGateFailed := testsGPUs(a) && a.Result == fettlev1alpha1.AttemptNotVerified && v.gpuOutcome() != fettlev1alpha1.GPUTestFailed
+	return isTest(a) && !onlyGateFailed
+}
+
 // endsUntested reports whether the only step of a Maintenance was the load test, and did not test every GPU.
 func (v *view) endsUntested() bool {
 	return OnlyTestsGPUs(v.m) && v.gpuOutcome() == fettlev1alpha1.GPUNotTested

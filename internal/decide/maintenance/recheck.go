@@ -26,7 +26,7 @@ func (v *view) startsRecheck() bool {
 		return true
 	}
 	last := v.m.Status.Recheck
-	if isTest(last) { // it has failed, which no check may show
+	if v.isFailedTest(last) { // no check may show that
 		return false
 	}
 	if FailedWhileAway(v.m) && v.missedReturn(last) {

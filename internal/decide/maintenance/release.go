@@ -72,7 +72,7 @@ func (v *view) startsAutoRelease() bool {
 	if v.isPartReplaced() && slices.ContainsFunc(v.m.Status.ChangedParts, untested) {
 		return true
 	}
-	otherProblem := last.Action == fettlev1alpha1.StepVerify && last.Result == fettlev1alpha1.AttemptNotVerified
+	otherProblem := !v.isFailedTest(last) && last.Result == fettlev1alpha1.AttemptNotVerified
 	return otherProblem && v.looksHealthy()
 }
 
