@@ -174,7 +174,7 @@ repairPolicy:
   ruleOverrides: {}
   # Tests the GPUs under load for a minute in the repairs and releases of the rules gpu-broken, gpu-reboot, gpu-driver, gpu-row-remap and
   # service-reboot.
-  testGPUs: false
+  testGPUs: true
   spec:
     # DryRun only counts the nodes that would be repaired. The other modes are Approve and Automatic.
     mode: DryRun

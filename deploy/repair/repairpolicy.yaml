@@ -17,6 +17,8 @@ spec:
   - name: gpu-broken
     steps:
     - quarantine: {}
+    verify:
+      testGPUs: {}
     when:
     - reasons:
       - XidFatal
@@ -27,6 +29,8 @@ spec:
   - name: gpu-reboot
     steps:
     - reboot: {}
+    verify:
+      testGPUs: {}
     when:
     - reasons:
       - XidRebootRequired
@@ -51,6 +55,8 @@ spec:
   - name: gpu-driver
     steps:
     - reboot: {}
+    verify:
+      testGPUs: {}
     when:
     - for: 30m
       reasons:
@@ -98,6 +104,8 @@ spec:
     name: gpu-row-remap
     steps:
     - reboot: {}
+    verify:
+      testGPUs: {}
     when:
     - reasons:
       - RowRemapPending
@@ -108,6 +116,8 @@ spec:
     name: service-reboot
     steps:
     - reboot: {}
+    verify:
+      testGPUs: {}
     when:
     - reasons:
       - ECCErrors

@@ -43,6 +43,10 @@ func TestValueKeepsTheVerificationOfARule(t *testing.T) {
 	if own := policy.Spec.Rules[0].Verify; own.Soak == nil || own.TestGPUs.Load().Minutes() != 10 {
 		t.Errorf("got %+v, want the soak and the duration of the override", own)
 	}
+	policy = renderRepairPolicy(t, "--set=repairPolicy.spec.verify.testGPUs.duration=10m")
+	if own := policy.Spec.Rules[0].Verify; own != nil {
+		t.Errorf("got %+v, which hides the duration of the policy", own)
+	}
 }
 
 func TestValuesOfTheGPUTestRecipes(t *testing.T) {

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"slices"
 	"time"
 
 	batchv1 "k8s.io/api/batch/v1"
@@ -23,9 +22,6 @@ const (
 	probation        = 10 * time.Second
 	failedRepairTime = 4 * time.Second
 )
-
-// testedRules are the rules to which the Helm value repairPolicy.testGPUs adds the load test.
-var testedRules = []string{"gpu-broken", "gpu-reboot", "gpu-driver", "gpu-row-remap", "service-reboot"}
 
 // createPolicies creates the shipped policies. The introduction tells the user how they differ from the defaults.
 func (c *cluster) createPolicies(ctx context.Context) error {
@@ -47,7 +43,7 @@ func (c *cluster) createPolicies(ctx context.Context) error {
 			}
 		}
 		verify := fettlev1alpha1.Verification{Soak: &metav1.Duration{Duration: soak}}
-		if slices.Contains(testedRules, rule.Name) {
+		if rule.Verify != nil && rule.Verify.TestGPUs != nil {
 			verify.TestGPUs = &fettlev1alpha1.GPUTest{Duration: &metav1.Duration{Duration: fettlev1alpha1.DefaultGPUTestDuration / speedup}}
 		}
 		if rule.FinishJobs { // no reboot cures the demo's faults of these rules

@@ -282,6 +282,17 @@ func TestRecordings(t *testing.T) {
 	}
 }
 
+// A real driver has logged this application's Xid. It must pass because it is harmless, and not because its format is unknown.
+func TestXidOfARealDriverIsRead(t *testing.T) {
+	content, err := os.ReadFile("testdata/recordings/h200-after-illegal-access.json")
+	if err != nil {
+		t.Fatal(err)
+	}
+	if report, _ := checkAsJSON(t, replayFlag(t, strings.Replace(string(content), "): 31,", "): 79,", 1))); !hasReason(report, "XidRebootRequired") {
+		t.Errorf("got %v", verdictsOf(report))
+	}
+}
+
 func TestRecordingHidesTheRack(t *testing.T) {
 	h := newRecordedHost(t)
 	h.Add("0.fabric.cluster 7f3c1a52-9be4-4d06-8a71-0c5d2e9f4b13", "0.platform.chassis 1821325191344", "0.platform.tray 4", "0.platform.slot 14")

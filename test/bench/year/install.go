@@ -60,7 +60,7 @@ func (r *replay) install() {
 	v.RepairPolicy.Spec = &repairs.Spec
 	v.FleetPolicy.Spec = &fleetPolicy.Spec
 	must.NoError(r.t, yaml.Unmarshal(read("deploy/chart/values-gpu-fleet.yaml"), &v))
-	fleet.SetPolicyTestsGPUs(repairs, r.mode == gpuTest)
+	fleet.SetPolicyTestsGPUs(repairs, r.mode != noGPUTest)
 	if r.mode == dryRun {
 		repairs.Spec.Mode = fettlev1alpha1.RepairDryRun
 	}

@@ -109,9 +109,9 @@ func TestLosses(t *testing.T) {
 		"a part takes as long as in the trace": {
 			scenario{faults: []fault{on(0, lostGPU, hour, 5*hour)}}, toParts, 4.7, counts{visits: 1, parts: 1},
 		},
-		"a job makes no progress on a hidden fault": {scenario{faults: []fault{hidden}}, toWaiting, 2.5, counts{visits: 1, parts: 1}},
-		"the GPU test finds it sooner":              {scenario{faults: []fault{found}, mode: gpuTest}, toWaiting, 0.8, counts{visits: 1, parts: 1}},
-		"the GPU test misses most such faults":      {scenario{faults: []fault{hidden}, mode: gpuTest}, toWaiting, 2.5, counts{visits: 1, parts: 1}},
+		"a job makes no progress on a hidden fault": {scenario{faults: []fault{found}, mode: noGPUTest}, toWaiting, 2.5, counts{visits: 1, parts: 1}},
+		"the GPU test finds it sooner":              {scenario{faults: []fault{found}}, toWaiting, 0.8, counts{visits: 1, parts: 1}},
+		"the GPU test misses most such faults":      {scenario{faults: []fault{hidden}}, toWaiting, 2.5, counts{visits: 1, parts: 1}},
 		"four nodes lose their work since the checkpoint": {
 			scenario{faults: []fault{on(0, outage, 2*hour, 3*hour)}, nodes: 4, operate: oneJob(day)}, toJobs, 4 * 52.0 / 60, counts{},
 		},

@@ -21,7 +21,7 @@ var (
 	traceFile = flag.String("trace", "", "file with the fault trace; without it, a month is generated")
 	nodeCount = flag.Int("nodes", 0, "number of nodes; the default is 400, or the servers in the trace if they are more")
 	fleetSize = flag.Int("fleet", 0, "replay the nodes as separate fleets of this size")
-	modeName  = flag.String("mode", "", "replay only this set-up: Automatic, DryRun, GPUTest or Rollouts")
+	modeName  = flag.String("mode", "", "replay only this set-up: Automatic, DryRun, NoGPUTest or Rollouts")
 	chartFile = flag.String("chart", "", "file that gets the comparison as an SVG image")
 	seed      = flag.Uint64("seed", 1, "seed of the jobs, the failed replacements and the generated month")
 	logFile   = flag.String("log", "", "file that gets the events of each node")

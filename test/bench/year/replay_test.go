@@ -149,7 +149,7 @@ func TestOutcomes(t *testing.T) {
 		"a reboot cures a short fault":   {scenario{faults: []fault{on(0, lostGPU, hour, 2*hour)}}, outcome{}},
 		"a fatal Xid needs a part":       {scenario{faults: []fault{fatal}}, outcome{parts: 1}},
 		"a part without a serial number": {scenario{faults: []fault{machineCheck}}, outcome{parts: 1}},
-		"the GPU test finds a bad part":  {scenario{faults: []fault{testedTwice}, length: 12 * day, mode: gpuTest}, outcome{parts: 2}},
+		"the GPU test finds a bad part":  {scenario{faults: []fault{testedTwice}, length: 12 * day}, outcome{parts: 2}},
 		"a reboot hides a bad part":      {scenario{faults: []fault{twice}, length: 12 * day}, outcome{badReturns: 1, parts: 2}},
 		"a busy node stays on":           {scenario{faults: []fault{on(0, hotGPU, hour, 5*hour)}, operate: oneJob(month)}, outcome{}},
 		"a fan is swapped under a job":   {scenario{faults: oneFan, operate: oneJob(month)}, outcome{parts: 1}},

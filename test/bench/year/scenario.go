@@ -17,14 +17,14 @@ const (
 	automatic mode = "Automatic"
 	// dryRun leaves the reboots to people. Fettle taints and writes tickets.
 	dryRun mode = "DryRun"
-	// gpuTest sets the Helm value repairPolicy.testGPUs, which is false in the other modes.
-	gpuTest mode = "GPUTest"
+	// noGPUTest sets the Helm value repairPolicy.testGPUs to false.
+	noGPUTest mode = "NoGPUTest"
 	// withRollouts adds a rollout each month. The other modes have none, because one takes as long to simulate as months of faults.
 	withRollouts mode = "Rollouts"
 )
 
 var modeNames = map[mode]string{
-	automatic: "Fettle", dryRun: "Taints and tickets", gpuTest: "Fettle with a GPU test", withRollouts: "Fettle with rollouts",
+	automatic: "Fettle", dryRun: "Taints and tickets", noGPUTest: "Fettle without the GPU test", withRollouts: "Fettle with rollouts",
 }
 
 // scenario is the input of a replay.

@@ -22,7 +22,6 @@ func TestCUDAAndTheLoadTest(t *testing.T) {
 	c := newCluster(t, realnodes.Options{GPUNodes: 3})
 	installFromGuide(c)
 	reviewAndTurnOn(c)
-	c.upgrade("--set repairPolicy.testGPUs=true")
 	c.only(c.Nodes[2]).part("a node on hold is tested", heldNodeIsTested)
 
 	var running sync.WaitGroup

@@ -10,7 +10,7 @@
 {{- $_ := set $spec "quarantine" (mergeOverwrite (dict "drain" true "autoRelease" true) ($spec.quarantine | default dict)) }}
 {{- range $rule := $spec.rules }}
   {{- range $key, $value := get $overrides (toString .name) | default dict }}{{ $_ := set $rule $key $value }}{{ end }}
-  {{- if and $.Values.repairPolicy.testGPUs (has $rule.name (list "gpu-broken" "gpu-reboot" "gpu-driver" "gpu-row-remap" "service-reboot")) }}
+  {{- if and $.Values.repairPolicy.testGPUs (not (hasKey ($spec.verify | default dict) "testGPUs")) (has $rule.name (list "gpu-broken" "gpu-reboot" "gpu-driver" "gpu-row-remap" "service-reboot")) }}
     {{- $_ := set $rule "verify" (merge (deepCopy ($rule.verify | default dict)) (dict "testGPUs" dict)) }}
   {{- end }}
 {{- end }}
