@@ -112,8 +112,13 @@ func (f *Fault) explains(other *Fault) bool {
 	if f.EndedBy != "" {
 		began = began.Add(-ReportDelay)
 	}
-	overlaps := !other.endedBefore(f.Start) && !f.endedBefore(began)
+	isOutageOfRepair := other.Check == "" && f.isUnderRepair(other.Start) // a quarantine can outlast its fault
+	overlaps := !other.endedBefore(f.Start) && (!f.endedBefore(began) || isOutageOfRepair)
 	return (f.Reason == other.Reason || setsCondition) && sameCheck && overlaps && !f.Silenced
+}
+
+func (f *Fault) isUnderRepair(at time.Time) bool {
+	return f.Repair != nil && (f.Repair.Open || cmp.Or(f.Repair.Released, f.Repair.Ended).After(at))
 }
 
 // merge returns the known faults that explain f. If there are none, it adds f and returns that.

@@ -86,9 +86,10 @@ func TestListFaults(t *testing.T) {
 		"another condition is met":  {texts{cni, dryRule, `rules: [{spec: {conditionPolicy: anyOf, conditions: [{}, {type: X}]}}]`}, "CNIConfigInvalid 10m0s"},
 		"taint for other condition": {texts{dryRule}, lost + " r:WouldRepair"},
 
-		"repaired":     {repaired(logged(outage(15, 2, "GPULost"))), lost + " repair:m out:780"},
-		"relapse":      {repaired(open, fleettest.WithEntry(`start: "2026-01-01T11:59:00Z", repeats: 1`)), "GPULost 13m0s g0 repair:m; GPULost 1m0s g0 open r:WouldRepair"},
-		"deleted Node": {repaired(`nodes: []`), "GPULost 13m0s g0 repair:m"},
+		"repaired":             {repaired(logged(outage(15, 2, "GPULost"))), lost + " repair:m out:780"},
+		"outage of its repair": {repaired(logged(outage(3, 2, "GPULost"))), lost + " repair:m out:60"},
+		"relapse":              {repaired(open, fleettest.WithEntry(`start: "2026-01-01T11:59:00Z", repeats: 1`)), "GPULost 13m0s g0 repair:m; GPULost 1m0s g0 open r:WouldRepair"},
+		"deleted Node":         {repaired(`nodes: []`), "GPULost 13m0s g0 repair:m"},
 
 		"no record":         {texts{noRecord, fleettest.GPULost}, "GPULost 5m0s open r:WouldRepair"},
 		"taints, no record": {texts{noRecord, logged(outage(9, 8, "GPULost"), outage(7, 5, "GPULost"))}, "GPULost 1m0s r:WouldRepair out:60; GPULost 2m0s r:WouldRepair out:120"},
