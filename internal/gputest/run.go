@@ -104,7 +104,7 @@ func (t *Tester) test(ctx context.Context, r Request) ([]*gpu, error) {
 	compareChecksums(undecided(gpus), settings.EnforceComparisons)
 	if slow := findSlow(undecided(gpus)); len(slow) > 0 {
 		r.Duration /= 2
-		r.Progress("measuring again, because a GPU was slow", r.Duration)
+		r.Progress("a GPU was slow; measuring again", r.Duration)
 		t.putUnderLoad(ctx, cuda, undecided(gpus), r)
 		confirmSlow(slow, findSlow(undecided(gpus)), settings.EnforceComparisons)
 	}
@@ -113,7 +113,9 @@ func (t *Tester) test(ctx context.Context, r Request) ([]*gpu, error) {
 		evaluatePeers(peers, t.copyBetween(ctx, cuda, peers), settings.EnforceComparisons)
 	}
 	r.Progress("running the other checks again", 0)
-	addNewFaults(tested, before, r.Faults(ctx))
+	if after := r.Faults(ctx); ctx.Err() == nil { // a check that was interrupted reports a hang
+		addNewFaults(tested, before, after)
+	}
 	excuseCommonFailure(tested)
 	for _, g := range undecided(gpus) {
 		g.Result = fettlev1alpha1.GPUTestPassed

@@ -214,6 +214,14 @@ func TestWaitsForPodsAndThenLeavesTheirGPUsOut(t *testing.T) {
 	}
 }
 
+func TestSummaryNamesGPUsThatDiffer(t *testing.T) {
+	t.Parallel()
+	result := newFixture(t, 3, "1.cuda.different tensor", "2.mig 1").run(t.Context(), gputest.Settings{})
+	if initials(result) != "ppN" || !strings.Contains(result.Message, "; unlike the other GPUs: its arithmetic") {
+		t.Errorf("got %+v", result)
+	}
+}
+
 func TestStoppedTestIsNoPass(t *testing.T) {
 	t.Parallel()
 	for name, stop := range map[string]func(*fixture, context.CancelFunc){
@@ -226,6 +234,12 @@ func TestStoppedTestIsNoPass(t *testing.T) {
 			t.Parallel()
 			f := newFixture(t, 1)
 			f.request.Duration = time.Hour
+			f.request.Faults = func(ctx context.Context) []fettlev1alpha1.HostFault {
+				if ctx.Err() == nil {
+					return nil
+				}
+				return []fettlev1alpha1.HostFault{{Check: "gpu-nvml", Reason: "NVMLHung", Class: fettlev1alpha1.ClassBroken}}
+			}
 			ctx, cancel := context.WithCancel(t.Context())
 			defer cancel()
 			ended := make(chan fettlev1alpha1.GPUTestResult)

@@ -108,8 +108,11 @@ func summarize(gpus []*gpu, err error, now metav1.Time) fettlev1alpha1.GPUTestRe
 		result.Result = fettlev1alpha1.GPUTestPassed
 		verb = "passed the load test"
 	}
-	named := byResult[result.Result]
-	result.Message = text.Truncate(fmt.Sprintf("%d of %s %s", len(named), countGPUs(len(gpus)), verb)+text.Prefixed(": ", describe(named)), maxMessage)
+	message := fmt.Sprintf("%d of %s %s", len(byResult[result.Result]), countGPUs(len(gpus)), verb)
+	if result.Result != fettlev1alpha1.GPUTestPassed {
+		message += text.Prefixed(": ", describe(byResult[result.Result]))
+	}
+	result.Message = text.Truncate(message+text.Prefixed("; unlike the other GPUs: ", describe(byResult[fettlev1alpha1.GPUTestPassed])), maxMessage)
 	return result
 }
 

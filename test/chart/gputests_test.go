@@ -53,7 +53,7 @@ func TestValuesOfTheGPUTestRecipes(t *testing.T) {
 	t.Parallel()
 	tier.Integration(t) // it builds helm
 	for _, recipe := range []string{"weekly", "new-nodes"} {
-		out, err := render(t, "--values=../../deploy/chart/values-gpu-fleet.yaml", "--values=../../examples/gpu-tests/"+recipe+"-values.yaml")
+		out, err := render(t, "--values=../../deploy/chart/values-gpu-fleet.yaml", "--values=../../examples/load-test/"+recipe+"-values.yaml")
 		if err != nil || !strings.Contains(out, "kind: gpu-test-schedule") {
 			t.Errorf("%s: error %v, or the output lacks the check:\n%.500s", recipe, err, out)
 		}

@@ -104,6 +104,14 @@ func testGPUs(ctx context.Context, c config.Config, duration time.Duration, noti
 	if err != nil {
 		printNotice(notices, fmt.Sprintf("the agent will not know this result: %v", err))
 	}
+	for _, f := range tester.Load().Findings {
+		hasPassed := func(g fettlev1alpha1.TestedGPU) bool {
+			return g.Address == f.Address && g.Result == fettlev1alpha1.GPUTestPassed
+		}
+		if f.Reason == gputest.ReasonFailed && slices.ContainsFunc(result.GPUs, hasPassed) {
+			printNotice(notices, "GPU "+f.Address+" has failed an earlier test, and a pass does not end that fault; a new GPU or nodeagent clear-faults does")
+		}
+	}
 	return result, nil
 }
 

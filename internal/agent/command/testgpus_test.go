@@ -44,6 +44,11 @@ func TestTestGPUsTellsTheThreeResultsApart(t *testing.T) {
 		t.Errorf("a check afterwards: exit status %d\n%s", code, out)
 	}
 
+	server.Library.Add("1.cuda.wrong none")
+	if _, notices, _ := run(t, test...); !strings.Contains(notices, "0000:43:00.0 has failed an earlier test") {
+		t.Errorf("a lucky run printed:\n%s", notices)
+	}
+
 	server.Library.Add("cuInit 3")
 	if out, _, code = run(t, test...); code != 2 || !strings.Contains(out, "the GPUs were not tested: cuInit returned error 3") {
 		t.Errorf("without CUDA: exit status %d\n%s", code, out)

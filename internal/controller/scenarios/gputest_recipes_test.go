@@ -16,7 +16,7 @@ import (
 	"github.com/fettle-dev/fettle/test/tier"
 )
 
-const gpuTestRecipes, week = "examples/gpu-tests/", 7 * 24 * time.Hour
+const gpuTestRecipes, week = "examples/load-test/", 7 * 24 * time.Hour
 
 // scheduleOf returns the check that the values of a recipe add.
 func scheduleOf(t *testing.T, recipe string) *fleet.GPUTestSchedule {

@@ -31,6 +31,8 @@ func TestRequestedGPUTests(t *testing.T) {
 	tier.Integration(t)
 	for name, scenario := range map[string]func(*gpuFleet){
 		"a failure quarantines until a test passes":          quarantinesUntilATestPasses,
+		"a new GPU ends that quarantine":                     func(g *gpuFleet) { returnsWithANewGPU(g, "Automatic") },
+		"a new GPU ends it in dry run":                       func(g *gpuFleet) { returnsWithANewGPU(g, "DryRun") },
 		"a failure quarantines in dry run":                   quarantinesAFailedTestInDryRun,
 		"a silenced failure returns the node":                returnsAfterASilencedFailure,
 		"a silence lets a release pass after a failure":      silencesAFailedTest,
@@ -60,8 +62,20 @@ func quarantinesUntilATestPasses(g *gpuFleet) {
 	g.after(time.Hour, g.testedTimes(2).are(0), g.tainted().are(0), g.safeToSwitchOff().are(0))
 	end()
 	g.swapGPU(0, false)
-	g.releaseAgain(0)
 	g.within(20*time.Minute, g.closed().none(), g.testedTimes(3).are(0), g.shows(request, "{.status.gpuTest.result}", "Passed"))
+}
+
+func returnsWithANewGPU(g *gpuFleet, mode string) {
+	g.patch("repairpolicy/default", "{mode: "+mode+"}")
+	g.weaken(0)
+	g.requestTest(0, time.Minute, "")
+	g.after(gpuTestTime, g.safeToSwitchOff().are(0))
+	end := g.forbidUncordon(g.Name(0))
+	g.swapGPU(0, true)
+	g.after(time.Hour, g.safeToSwitchOff().are(0), g.ticketsFor(failedTest.Reason).are(0))
+	end()
+	g.swapGPU(0, false)
+	g.after(3*gpuTestTime, g.closed().none())
 }
 
 func quarantinesAFailedTestInDryRun(g *gpuFleet) {
@@ -121,7 +135,6 @@ func failsOnHold(g *gpuFleet) {
 	g.patch(hold, "{released: true}")
 	g.after(time.Hour, g.cordons().are(0), g.tickets().are(0))
 	g.swapGPU(0, false)
-	g.releaseAgain(0)
 	g.within(30*time.Minute, g.closed().none())
 }
 

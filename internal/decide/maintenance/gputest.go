@@ -27,6 +27,12 @@ func FoundFaultyGPU(m *fettlev1alpha1.Maintenance) bool {
 	return OnlyTestsGPUs(m) && !IsUrgent(m) && result != nil && result.Result == fettlev1alpha1.GPUTestFailed
 }
 
+// IsRequestedGPUTest reports whether a person has requested a load test. A new part starts the verification of its quarantine, as it does
+// with a policy's autoRelease.
+func IsRequestedGPUTest(m *fettlev1alpha1.Maintenance) bool {
+	return OnlyTestsGPUs(m) && m.Spec.Repair == nil
+}
+
 // gpuTestOf returns the load test of a Maintenance, or nil. One that is its step also verifies the release of its quarantine.
 func gpuTestOf(m *fettlev1alpha1.Maintenance) *fettlev1alpha1.GPUTest {
 	if OnlyTestsGPUs(m) {
@@ -43,12 +49,12 @@ func gpuTestTimeout(m *fettlev1alpha1.Maintenance) time.Duration {
 // CannotTestGPUs returns why the agent of a host can test no GPU, or "". host may be nil.
 func CannotTestGPUs(host *fettlev1alpha1.Host) string {
 	switch {
-	case host == nil:
+	case host != nil && host.Status.GPUTest != nil:
+		return host.Status.GPUTest.Unavailable
+	case host == nil, host.Status.Agent == nil:
 		return "the node has no agent"
-	case host.Status.GPUTest == nil:
-		return "the node has no NVIDIA GPU, or its agent is older than 0.8.0"
 	}
-	return host.Status.GPUTest.Unavailable
+	return "the node has no NVIDIA GPU, or its agent is older than 0.8.0"
 }
 
 // isUntestable reports whether a waiting Maintenance only tests GPUs, and its node's agent reports that it cannot. An urgent repair

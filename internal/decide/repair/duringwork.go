@@ -44,7 +44,7 @@ func (e *evaluation) needsRelease(n *Node) bool {
 			return false
 		}
 		autoReleased := e.owns(m) && QuarantineOf(e.policy, n.Node).AutoRelease
-		return !autoReleased
+		return !autoReleased && !maintenance.IsRequestedGPUTest(m)
 	})
 }
 

@@ -33,6 +33,7 @@ func TestTicket(t *testing.T) {
 		"released":                {fleettest.InQuarantine(`maintenances: [{spec: {released: true}}]`), texts{"waitsFor:verification"}},
 		"drain timed out":         {fleettest.InQuarantine(fleettest.DrainTimedOut), texts{"waitsFor:pods"}},
 		"automatic release":       {fleettest.InQuarantine(fleettest.WithEvidence, fleettest.AutoRelease), texts{"autoRelease:true"}},
+		"requested load test":     {fleettest.InQuarantine(fleettest.WithEvidence, fleettest.AsGPUTest, `maintenances: [{spec: {repair: null}}]`), texts{"autoRelease:true"}},
 		"part without a serial":   {fleettest.InQuarantine(fleettest.WithEvidence, fleettest.AutoRelease, `maintenances: [{status: {evidence: {faultyParts: [{serial: ""}]}}}]`), texts{"!autoRelease"}},
 		"on hold":                 {texts{fleettest.Requested, fleettest.Started, fleettest.Acted, fleettest.AsHold, fleettest.OwnCordon, `maintenances: [{status: {phase: OnHold, admission: {drained: true}}}]`, fleettest.Emptied}, texts{"status:True", "release a"}},
 	} {

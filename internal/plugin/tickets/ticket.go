@@ -434,12 +434,12 @@ func describeUncordoned(o *fleet.Objects, node *corev1.Node) string {
 func releasesItself(o *fleet.Objects, node *corev1.Node, quarantines []*fettlev1alpha1.Maintenance) bool {
 	for _, m := range quarantines {
 		e := m.Status.Evidence
-		if m.Spec.Repair == nil || e == nil || len(e.FaultyParts) == 0 {
+		if e == nil || len(e.FaultyParts) == 0 {
 			return false
 		}
-		policy := fleet.Find(o.RepairPolicies, m.Spec.Repair.Policy)
+		byPolicy := m.Spec.Repair != nil && repair.QuarantineOf(fleet.Find(o.RepairPolicies, m.Spec.Repair.Policy), node).AutoRelease
 		anonymous := slices.ContainsFunc(e.FaultyParts, func(p fettlev1alpha1.Part) bool { return parts.ID(p) == "" })
-		if anonymous || !repair.QuarantineOf(policy, node).AutoRelease {
+		if anonymous || !byPolicy && !maintenance.IsRequestedGPUTest(m) {
 			return false
 		}
 	}

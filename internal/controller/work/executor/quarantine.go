@@ -53,7 +53,7 @@ func (r *nodeReconciler) quarantineInput(ctx context.Context, in maintenance.Inp
 	}
 	policy := r.policyOf(ctx, m)
 	in.Maintenance = repair.WithCurrentVerification(policy, m)
-	in.AutoRelease = repair.QuarantineOf(policy, r.node).AutoRelease
+	in.AutoRelease = repair.QuarantineOf(policy, r.node).AutoRelease || maintenance.IsRequestedGPUTest(m)
 	if policy != nil && !maintenance.ReleasePending(m) {
 		in.Stop = cmp.Or(in.Stop, maintenance.PausedBy(policy))
 	}
