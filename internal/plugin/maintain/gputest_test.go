@@ -86,7 +86,7 @@ func TestUntestableNodesAreNamedByCause(t *testing.T) {
 	must.NoError(t, fettlev1alpha1.AddToScheme(scheme))
 	builder := fake.NewClientBuilder().WithScheme(scheme)
 	for name, test := range map[string]*fettlev1alpha1.HostGPUTest{"able": {}, "cpu": nil, "mig1": {Unavailable: "MIG\nis on"}, "mig2": {Unavailable: "MIG\nis on"}} {
-		builder.WithObjects(&fettlev1alpha1.Host{ObjectMeta: metav1.ObjectMeta{Name: name}, Status: fettlev1alpha1.HostStatus{GPUTest: test}})
+		builder.WithObjects(&fettlev1alpha1.Host{ObjectMeta: metav1.ObjectMeta{Name: name}, Status: fettlev1alpha1.HostStatus{Agent: &fettlev1alpha1.HostAgent{}, GPUTest: test}})
 	}
 	s, out := capture()
 	if got := warnOfUntestable(t.Context(), s, builder.Build(), []string{"able", "bare", "cpu", "mig1", "mig2"}); strings.Join(got, " ") != "able" {
