@@ -93,7 +93,7 @@ func (s *suite) testUnderLoad(ctx context.Context) error {
 	s.printf("%snodeagent test-gpus took %.0f s", terminal.Fit(gpureport.Table(&result), 0), time.Since(start).Seconds())
 	hasRemark := func(g fettlev1alpha1.TestedGPU) bool { return g.Reason != "" }
 	s.expect(failure == nil && !slices.ContainsFunc(result.GPUs, hasRemark), "%s", result.Message)
-	if failure != nil {
+	if result.Result != fettlev1alpha1.GPUTestPassed {
 		return nil
 	}
 	return s.compareWithPeaks(ctx, result.GPUs[0].Figures)
