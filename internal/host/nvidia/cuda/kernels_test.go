@@ -32,7 +32,8 @@ func TestPTXIsCurrent(t *testing.T) {
 	run(t, filepath.Join(tools, "nvcc"), "--ptx", "--gpu-architecture=compute_75", "--allow-unsupported-compiler", "--output-file="+compiled, "kernels.cu")
 	ptx, err := os.ReadFile(compiled)
 	must.NoError(t, err)
-	if !*update && string(ptx) != kernels {
+	pathHash := regexp.MustCompile(`_INTERNAL_[0-9a-f]{8}_`) // names of symbols depend on the directory of the source
+	if !*update && pathHash.ReplaceAllString(string(ptx), "") != pathHash.ReplaceAllString(kernels, "") {
 		t.Error("kernels.ptx is out of date; run: make kernels")
 	}
 }
