@@ -87,6 +87,7 @@ spec:
   silences: [{reason: R, part: p, check: c, expires: "2024-01-01T00:00:00Z"}]
   labelsVersion: "1"
 status:
+  gpuTest: {unavailable: a, last: {result: Failed, time: "2024-01-01T00:00:00Z", message: a, gpus: [{address: "0000:1b:00.0", result: Failed, reason: R, message: a, figures: {memoryMiB: 1, memoryGBps: 1, memoryBusGBps: 1, fromHostMBps: 1, toHostMBps: 1, toPeerMBps: 1, integerGOPS: 1, fp32GFLOPS: 1, fp64GFLOPS: 1, tensorGFLOPS: 1, watts: 1, wattsLimit: 1}}]}}
   overlayLabels: [pool=training, "!spot"]
   conditions:
   - {type: Ready, status: "True", reason: R, message: m, observedGeneration: 1, lastTransitionTime: "2024-01-01T00:00:00Z"}
@@ -256,7 +257,7 @@ spec:
       closed: "2024-01-01T00:00:00Z"
       knownFaults: [{check: c, reason: R}]
     hold: Paused
-    maintenance: {name: a, interrupt: {type: service, services: [a]}, config: {a: b}}
+    maintenance: {name: a, interrupt: {type: service, services: [a]}, config: {a: b}, testGPUs: {duration: 1m}}
 status:
   observedGeneration: 1
   conditions:
@@ -268,7 +269,8 @@ status:
   message: m
   bootID: b
   work:
-  - nodeWright: a
+  - gpuTest: {result: Failed, time: "2024-01-01T00:00:00Z", message: a, gpus: [{address: "0000:1b:00.0", result: Failed, reason: R, message: a, figures: {memoryMiB: 1, memoryGBps: 1, memoryBusGBps: 1, fromHostMBps: 1, toHostMBps: 1, toPeerMBps: 1, integerGOPS: 1, fp32GFLOPS: 1, fp64GFLOPS: 1, tensorGFLOPS: 1, watts: 1, wattsLimit: 1}}]}
+    nodeWright: a
     uid: u
     revision: r
     admissionID: a
@@ -451,7 +453,7 @@ spec:
   urgency: Urgent
   whenIdle: true
   expires: "2024-01-01T00:00:00Z"
-  verify: {soak: 1m, timeout: 1m, package: *package}
+  verify: {soak: 1m, timeout: 1m, testGPUs: {duration: 1m}, package: *package}
   drainConfig: {disableEviction: true, deleteEmptyDirData: true, force: true, ignoreDaemonSets: true, timeout: 1m, onTimeout: Wait, gracePeriod: 1m}
   podNonInterruptLabels: {matchLabels: {a: b}, matchExpressions: [{key: a, operator: In, values: [b]}]}
   repair: {policy: a, rule: a, firstStep: 1, finishJobs: true, relapseSeconds: 1, when: [{check: a, reasons: [R], for: 1m}, {condition: A, status: "True"}]}
@@ -461,6 +463,7 @@ spec:
   cancelled: true
   bulk: true
 status:
+  gpuTest: {result: Failed, time: "2024-01-01T00:00:00Z", message: a, gpus: [{address: "0000:1b:00.0", result: Failed, reason: R, message: a, figures: {memoryMiB: 1, memoryGBps: 1, memoryBusGBps: 1, fromHostMBps: 1, toHostMBps: 1, toPeerMBps: 1, integerGOPS: 1, fp32GFLOPS: 1, fp64GFLOPS: 1, tensorGFLOPS: 1, watts: 1, wattsLimit: 1}}]}
   observedGeneration: 1
   phase: Waiting
   waitingFor: {reason: R, message: m}
@@ -585,7 +588,7 @@ spec:
     urgency: Planned
     whenIdle: true
     finishJobs: true
-    verify: &verify {soak: 1m, timeout: 1m, probation: 1m, package: *package}
+    verify: &verify {soak: 1m, timeout: 1m, probation: 1m, testGPUs: {duration: 1m}, package: *package}
   verify: *verify
   quarantine: {drain: true, autoRelease: true}
   limits:
@@ -618,3 +621,13 @@ apiVersion: fettle.dev/v1alpha1
 kind: Maintenance
 metadata: {name: evict-after}
 spec: {nodeName: a, reason: r, steps: [{hold: {}}], evictAfter: "2024-01-01T00:00:00Z"}
+---
+apiVersion: fettle.dev/v1alpha1
+kind: Maintenance
+metadata: {name: test-gpus}
+spec: {nodeName: a, reason: r, steps: [{testGPUs: {duration: 1m}}]}
+---
+apiVersion: fettle.dev/v1alpha1
+kind: RepairPolicy
+metadata: {name: test-gpus}
+spec: {nodeSelector: {}, rules: [{name: a, when: [{check: a}], urgency: Planned, steps: [{testGPUs: {duration: 1m}}]}]}

@@ -14,7 +14,7 @@ import (
 )
 
 const (
-	providerWorked      = "Succeeded/Verified provider=Succeeded"
+	providerWorked      = "Succeeded/Verified provider=Succeeded*"
 	providerReplaced    = "Succeeded/NodeReplaced provider=Succeeded"
 	providerFailed      = "Quarantined/StepsFailed provider=Failed"
 	providerNotVerified = "Quarantined/StepsFailed provider=NotVerified"
