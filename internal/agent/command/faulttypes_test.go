@@ -92,7 +92,7 @@ func TestFaultTypesOfTheManualAreDetected(t *testing.T) {
 		"GPU | `nvidia-smi` timeout": {noService, func(s gpuServer) {
 			tier.Integration(s.t)
 			for _, kind := range catalogue.Kinds() {
-				if strings.HasPrefix(kind.Name, "gpu-") {
+				if strings.HasPrefix(kind.Name, "gpu-") && !kind.Template {
 					s.t.Setenv("FETTLE_CHECKS_"+strings.ToUpper(strings.ReplaceAll(kind.Name, "-", "_"))+"_TIMEOUT", "20s")
 				}
 			}
