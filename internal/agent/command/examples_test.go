@@ -108,7 +108,9 @@ func TestExamplesAreCurrent(t *testing.T) {
 
 func newExampleHost(t *testing.T) *recordedHost {
 	h := newRecordedHost(t)
-	h.checks = "- {name: gpu-processes, disabled: true}\n- {name: gpu-device-plugin, disabled: true}\n" // they cannot be recorded
+	for _, name := range []string{"gpu-processes", "gpu-device-plugin", "gpu-cuda", "gpu-load-test"} { // they cannot be recorded
+		h.checks += "- {name: " + name + ", disabled: true}\n"
+	}
 	h.SetSystem("8-GPU server", "J7QX4Z3")
 	h.Write("/sys/class/dmi/id/sys_vendor", "Simulated\n")
 	for i := range fakenvml.EightGPUs {
