@@ -134,12 +134,14 @@ func isChassisFan(s ipmi.Sensor) bool { return s.Type == types.SensorTypeFan && 
 var (
 	// numberedSupply matches names such as "PS2 Status", "GPU PSU B" and SPD_FAN_PSU2.
 	numberedSupply = regexp.MustCompile(`(?i)^(.*?)(?:psu|pws|(?:power ?)?supply|(?:^|[^a-z])(?:p/?s|pwr))[ _]?0*(\d+|[a-z](?:[ _]|$))`)
+	// fanAspect matches a name that is another plus a word, such as "Fan 4 DutyCycle" beside "Fan 4".
+	fanAspect = regexp.MustCompile(`^(.*\d\pL?)[ _]\pL{2,}$`)
 	// rotorName matches names such as Fan1A, "Fan1B RPM", Fan_SYS0_1 and "FAN2 Rear".
 	rotorName = regexp.MustCompile(`(?i)^(.*\d)(?:[ _.-]?(?:[a-z]|front|rear|inlet|outlet|(?:tach|rotor)\d)|[_.-]\d)([ _](?:rpm|speed|tach))?$`)
 )
 
-// unitOf returns the same name for the sensors of one supply, and for the two rotors of one fan. Entities do not show a fan, because
-// many BMCs give all of them the same one.
+// unitOf returns the same name for the sensors of one supply, and for those of one fan and its two rotors. Entities do not show a fan,
+// because many BMCs give all of them the same one.
 func (all scan) unitOf(s ipmi.Sensor) string {
 	if !isChassisFan(s) {
 		match := numberedSupply.FindStringSubmatch(s.Name)
@@ -151,6 +153,11 @@ func (all scan) unitOf(s ipmi.Sensor) string {
 			shelf = ""
 		}
 		return shelf + entityNames[entitySupply] + " " + strings.ToLower(strings.Trim(match[2], " _"))
+	}
+	if match := fanAspect.FindStringSubmatch(s.Name); match != nil {
+		if fan, isListed := all.find(match[1]); isListed {
+			return all.unitOf(fan)
+		}
 	}
 	module := rotorName.ReplaceAllString(s.Name, "$1$2")
 	rotors := 0

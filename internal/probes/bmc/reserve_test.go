@@ -31,6 +31,26 @@ func supplies(states ...uint8) (all scan) {
 	return all
 }
 
+// proLiant returns the three sensors that HPE's iLO has for each bay. A fan is "ok", "degraded" or "absent".
+func proLiant(bays ...string) (all scan) {
+	for i, bay := range bays {
+		name := "Fan " + string(rune('1'+i))
+		state, duty, presence := sensor(name, 0x04, 0x0a, 0xff, 0x01), sensor(name+" DutyCycle", 0x04, 0x01, 0, 0), sensor(name+" Presence", 0x04, 0x08, 0x03, 0x02)
+		switch bay {
+		case "degraded":
+			state.States = 0x40
+		case "absent":
+			state, duty = unavailable(state), unavailable(duty)
+			presence.States = 0x01
+		}
+		for _, s := range []ipmi.Sensor{state, duty, presence} {
+			s.Entity = ipmi.Entity{ID: 29, Instance: uint8(i + 1)}
+			all = append(all, s)
+		}
+	}
+	return all
+}
+
 func with(all scan, more ...ipmi.Sensor) scan { return append(all, more...) }
 
 func fanRedundancy(states uint8) ipmi.Sensor { return sensor("Fans", 0x04, 0x0b, 0xff, states) }
@@ -67,6 +87,9 @@ func TestReserve(t *testing.T) {
 		"the failed fan is pulled":            {[]scan{fans("Fan1A", "Fan1B", "Fan2A"), fans("Fan1A!", "Fan1B", "Fan2A"), fans("Fan1A?", "Fan1B?", "Fan2A")}, "FanRedundancyLost Fan1A"},
 		"another fails while it is pulled":    {[]scan{fans("FAN1", "FAN2!", "FAN3"), reboot, fans("FAN1", "FAN3!")}, "FanFailed FAN2,FAN3"},
 		"no fan has a reading after the boot": {[]scan{fans("FAN1", "FAN2!"), reboot, fans("FAN1?", "FAN2?")}, "FanRedundancyLost FAN2"},
+		"HPE's failed fan is pulled":          {[]scan{proLiant("absent", "ok", "ok"), proLiant("absent", "degraded", "ok"), proLiant("absent", "absent", "ok")}, "FanRedundancyLost Fan 2"},
+		"HPE's sound fan is pulled":           {[]scan{proLiant("ok", "ok", "ok"), proLiant("ok", "degraded", "ok"), proLiant("absent", "degraded", "ok")}, "FanFailed Fan 2"},
+		"HPE's only fan":                      {[]scan{proLiant("absent", "ok"), proLiant("absent", "degraded")}, "FanFailed Fan 2"},
 		"insufficient fans":                   {[]scan{with(fans("FAN1", "FAN2!"), fanRedundancy(0x20))}, "FanFailed FAN2,Fans"},
 		"fans are sufficient again":           {[]scan{with(fans("FAN1"), fanRedundancy(0x20)), with(fans("FAN1"), fanRedundancy(0x01))}, "OK "},
 
