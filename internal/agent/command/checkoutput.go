@@ -53,7 +53,7 @@ func writeTable(w io.Writer, p checkReport, all bool) error {
 	hint := ""
 	onTerminal := terminal.Width(w) > 0
 	onlyFaults := onTerminal && p.replayed && len(p.faults()) > 0
-	for _, c := range p.Checks {
+	for _, c := range p.rows() {
 		minor := c.Verdict == string(health.NotApplicable) || onlyFaults && c.Reason == health.ReasonOK
 		if minor && !all {
 			hint = " (-o wide shows them)"

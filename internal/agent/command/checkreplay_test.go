@@ -84,3 +84,18 @@ func TestCheckReplaysAKernelLog(t *testing.T) {
 		}
 	}
 }
+
+func TestSavedLogShowsEveryFaultyGPU(t *testing.T) {
+	log := writeLog(t, nil, `[    0.000000] Linux version 6.8.0
+[15282.104211] NVRM: Xid (PCI:0000:9a:00): 64, pid='<unknown>', name=<unknown>, All reserved rows for bank are remapped
+[15284.551930] NVRM: Xid (PCI:0000:cb:00): 79, pid='<unknown>', name=<unknown>, GPU has fallen off the bus.
+[15285.000000] NVRM: Xid (PCI:0000:cb:00): 109, pid=1, name=python3, context switch timeout
+`)
+	for _, format := range []string{"table", "wide", "json", "yaml"} {
+		stdout, _, code := run(t, "check", "-o", format, "--kernel-log", log)
+		showsBoth := strings.Contains(stdout, "0000:9a:00.0 Xid 64") && strings.Contains(stdout, "0000:cb:00.0 Xid 79")
+		if !showsBoth || strings.Contains(stdout, "Xid 109") || code != 1 {
+			t.Errorf("%s: status %d, %s", format, code, stdout)
+		}
+	}
+}
