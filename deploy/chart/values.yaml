@@ -243,7 +243,7 @@ repairPolicy:
         steps: [{reboot: {}}]
       - name: service-kernel
         when:
-          - reasons: [KernelOops, KernelUnreliable]
+          - reasons: [KernelOops, KernelUnreliable, GPUDriverStuck]
           - {reasons: [SystemFilesystemFailed], for: 2m}
         finishJobs: true
         steps: [{reboot: {}}]

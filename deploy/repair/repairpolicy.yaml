@@ -192,6 +192,7 @@ spec:
     - reasons:
       - KernelOops
       - KernelUnreliable
+      - GPUDriverStuck
     - for: 2m
       reasons:
       - SystemFilesystemFailed

@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -93,7 +94,7 @@ func (c *cluster) startNodes(ctx context.Context) (err error) {
 	}
 	c.stops = append(c.stops, c.servers.fleet.Stop)
 	c.jobs = &jobs{client: c.client, closedSince: map[string]time.Time{}}
-	if err := c.jobs.reconcile(ctx); err != nil {
+	if err := errors.Join(c.jobs.installStorage(ctx), c.jobs.reconcile(ctx)); err != nil {
 		return err
 	}
 	running, stopJobs := context.WithCancel(ctx)

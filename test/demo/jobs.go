@@ -53,6 +53,7 @@ func (j *jobs) reconcile(ctx context.Context) error {
 		switch {
 		case takesPods(&node) && !awaitsWork(&node):
 			delete(j.closedSince, node.Name)
+			errs = append(errs, j.runStorage(ctx, node.Name, pods.Items))
 			if !runs {
 				errs = append(errs, j.start(ctx, pod))
 			}

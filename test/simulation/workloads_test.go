@@ -72,6 +72,7 @@ func (w *world) submit(app, maxUnavailable string, length time.Duration) {
 
 // runWorkloads plays the workloads' controllers and the scheduler.
 func (w *world) runWorkloads() {
+	w.runStorage()
 	pods := memapi.Stored[*corev1.Pod](w.API)
 	for _, l := range w.workloads {
 		finished := !l.until.IsZero() && (time.Now().After(l.until) || w.recovering.Load())

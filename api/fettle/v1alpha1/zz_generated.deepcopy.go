@@ -502,6 +502,13 @@ func (in *FleetPolicySpec) DeepCopyInto(out *FleetPolicySpec) {
 			(*in)[i].DeepCopyInto(&(*out)[i])
 		}
 	}
+	if in.ServicePods != nil {
+		in, out := &in.ServicePods, &out.ServicePods
+		*out = make([]v1.LabelSelector, len(*in))
+		for i := range *in {
+			(*in)[i].DeepCopyInto(&(*out)[i])
+		}
+	}
 	if in.Windows != nil {
 		in, out := &in.Windows, &out.Windows
 		*out = make([]Window, len(*in))

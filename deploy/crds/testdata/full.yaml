@@ -155,6 +155,7 @@ spec:
   freezes:
   - {name: a, nodeSelector: {matchLabels: {a: b}, matchExpressions: [{key: a, operator: In, values: [b]}]}, from: "2024-01-01T00:00:00Z", until: "2025-01-01T00:00:00Z"}
   protectedPods: [{matchLabels: {a: b}, matchExpressions: [{key: a, operator: In, values: [b]}]}]
+  servicePods: [{matchLabels: {a: b}, matchExpressions: [{key: a, operator: In, values: [b]}]}]
   optOutLabels: {a: b}
   podNonInterruptLabels: {matchLabels: {a: b}, matchExpressions: [{key: a, operator: In, values: [b]}]}
 status:

@@ -123,7 +123,11 @@ func TestFleetQuarantinesFaultyGPUsThatLookLikeATrail(t *testing.T) {
 	for name, c := range map[string]struct {
 		gap      int
 		restarts bool
-	}{"at once": {}, "one after the other": {gap: 15}, "each Job returns to its node": {restarts: true}} {
+		slinky   bool
+	}{
+		"at once": {}, "one after the other": {gap: 15}, "each Job returns to its node": {restarts: true},
+		"under Slinky": {slinky: true}, "under Slinky, one after the other": {slinky: true, gap: 15},
+	} {
 		fleetSetup{gpuNodes: 20}.runAs(t, name, func(g *gpuFleet) {
 			var jobs, age [4]int
 			for minute := range 6 * 60 {
@@ -139,6 +143,9 @@ func TestFleetQuarantinesFaultyGPUsThatLookLikeATrail(t *testing.T) {
 						owner := metav1.OwnerReference{APIVersion: "batch/v1", Kind: "Job", Name: name}
 						if c.restarts {
 							owner.Name = fmt.Sprint("job-", i)
+						}
+						if c.slinky {
+							owner = metav1.OwnerReference{APIVersion: "slinky.slurm.net/v1beta1", Kind: "NodeSet", Name: "workers"}
 						}
 						g.startPod(name, i, owner, nil)
 						must.NoError(g.t, g.AssignGPU(g.t.Context(), i, rebootXid.Subjects[0], "default/"+name))

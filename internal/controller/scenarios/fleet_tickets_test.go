@@ -195,8 +195,8 @@ func TestFleetLetsAJobFinishThatNoSelectorNames(t *testing.T) {
 		g.startPod("worker", 0, ray, nil)
 		g.fail(failedSupply, 0)
 		g.after(time.Hour, g.closed().are(0), g.tickets().are(0), g.evicted().none(), g.statusHas("!WaitsForUnnamedPods"))
-		g.after(24*time.Hour, g.evicted().none(), g.statusHas("default/worker", "kubectl fettle hold "+g.Name(0), "--urgent"))
-		g.request(g.Name(0), "[{hold: {}}], urgency: Urgent")
+		g.after(24*time.Hour, g.evicted().none(), g.statusHas("/default/pods/worker/eviction"))
+		g.endPod("worker")
 		g.within(repairTime, g.safeToSwitchOff().are(0))
 	})
 	fleetSetup{gpuNodes: 4}.runAs(t, "a reboot", func(g *gpuFleet) {
@@ -205,16 +205,16 @@ func TestFleetLetsAJobFinishThatNoSelectorNames(t *testing.T) {
 		g.failUntilReboot(pendingRemap, 0)
 		g.after(25*time.Hour, g.statusHas("!WaitsForUnnamedPods"), g.tickets().none())
 		g.endJobs(0)
-		g.after(5*time.Minute, g.evicted().none(), g.statusHas("default/worker", "kubectl fettle reboot "+g.Name(0), "--urgent"))
-		g.request(g.Name(0), reboot+", urgency: Urgent")
+		g.after(5*time.Minute, g.evicted().none(), g.statusHas("/default/pods/worker/eviction"))
+		g.endPod("worker")
 		g.within(2*repairTime, g.hasBooted(0, 1), g.closed().none())
 	})
 	fleetSetup{gpuNodes: 4}.runAs(t, "a request", func(g *gpuFleet) {
 		g.startPod("worker", 0, ray, nil)
-		request := g.request(g.Name(0), reboot)
+		g.request(g.Name(0), reboot)
 		g.after(23*time.Hour, g.statusHas("!WaitsForUnnamedPods"))
-		g.after(2*time.Hour, g.evicted().none(), g.statusHas("default/worker", "kubectl fettle reboot "+g.Name(0)+" --reason=test --urgent"))
-		g.patch(request, "{urgency: Urgent}")
+		g.after(2*time.Hour, g.evicted().none(), g.statusHas("/default/pods/worker/eviction"))
+		g.endPod("worker")
 		g.within(2*repairTime, g.hasBooted(0, 1), g.closed().none())
 	})
 	fleetSetup{gpuNodes: 4}.runAs(t, "a rollout whose nodes take turns", func(g *gpuFleet) {
@@ -222,7 +222,7 @@ func TestFleetLetsAJobFinishThatNoSelectorNames(t *testing.T) {
 			g.startPod(fmt.Sprint("worker-", i), i, ray, nil)
 			g.rollOut(g.Name(i))
 		}
-		g.after(25*time.Hour, g.evicted().none(), g.statusHas("kubectl delete pod -n default worker-0", "kubectl delete pod -n default worker-1"))
+		g.after(25*time.Hour, g.evicted().none(), g.statusHas("/default/pods/worker-0/eviction", "/default/pods/worker-1/eviction", "!delete"))
 	})
 	fleetSetup{gpuNodes: 4}.runAs(t, "the policy has a selector", func(g *gpuFleet) {
 		g.patch("repairpolicy/default", "{podNonInterruptLabels: {matchLabels: {keep: me}}}")

@@ -238,13 +238,16 @@ func TestDrainTimeoutKeepsTheGracePeriod(t *testing.T) {
 	}))
 }
 
-func TestDrainOfARequestWaitsForAStuckPod(t *testing.T) {
+func TestOnlyARequestThatRebootsPassesAStuckPod(t *testing.T) {
 	t.Parallel()
-	simulate(t, onPool(func(p *pool) {
-		p.start(fleet.Options{Nodes: 1, Work: &fleet.Work{}})
-		p.runOnFirstNode("stuck", hangsAfter(time.Second))
-		p.request(p.Name(0), reboot)
-		time.Sleep(10 * time.Minute)
-		must.NoError(p.t, p.history(p.Name(0), "Draining/StuckTerminating*")(p.t.Context()))
-	}))
+	const waits = "Draining/StuckTerminating*"
+	for steps, want := range map[string]string{reboot: rebooted, holdStep: waits, "[{hold: {}}, {reboot: {}}]": waits} {
+		simulate(t, onPool(func(p *pool) {
+			p.start(fleet.Options{Nodes: 1, Work: &fleet.Work{}})
+			p.runOnFirstNode("stuck", hangsAfter(time.Second))
+			p.request(p.Name(0), steps)
+			time.Sleep(10 * time.Minute)
+			must.NoError(p.t, p.history(p.Name(0), want)(p.t.Context()))
+		}))
+	}
 }

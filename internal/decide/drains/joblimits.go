@@ -32,10 +32,15 @@ func evictedFrom(at time.Time) jobLimit {
 	return jobLimit{eviction.WillBeEvicted, "the node is broken, so it is evicted at " + at.UTC().Format(time.RFC3339) + ", unless other nodes share the fault"}
 }
 
-// OfNodeWright returns the rules for the drains of a NodeWright. fleet selects the jobs of the FleetPolicy. The API of NodeWrights protects
-// no pod by default, so unnamed jobs count only once the FleetPolicy has protectedPods.
+// OfRollouts returns the rules for the selectors of NodeWrights. Their API protects no pod by default, so unnamed jobs count only once the
+// FleetPolicy has protectedPods.
+func OfRollouts(fleet *eviction.JobSelector, d *nodewrightv1alpha1.DrainConfig, own ...*eviction.JobSelector) Rules {
+	return NewRules(d, append(own, fleet)...).withUnnamed(fleet, fleet.NamesJobs())
+}
+
+// OfNodeWright returns the rules for the drains of a NodeWright.
 func OfNodeWright(nw *nodewrightv1alpha1.NodeWright, fleet *eviction.JobSelector) Rules {
-	rules := NewRules(nw.Spec.DrainConfig, eviction.OwnJobs(&nw.Spec.PodNonInterruptLabels), fleet).withUnnamed(fleet.NamesJobs())
+	rules := OfRollouts(fleet, nw.Spec.DrainConfig, eviction.OwnJobs(&nw.Spec.PodNonInterruptLabels))
 	if c := nw.Spec.PodNonInterruptConfig; c != nil && c.Timeout != nil && c.Timeout.Duration > 0 && c.OnTimeout == nodewrightv1alpha1.OnTimeoutDrain {
 		rules.limit = jobLimit{eviction.MayBeEvicted, fmt.Sprintf("evicted unless it finishes within podNonInterruptConfig.timeout of %s", c.Timeout.Duration)}
 	}

@@ -46,9 +46,9 @@ func NewRules(d *nodewrightv1alpha1.DrainConfig, protected ...*eviction.JobSelec
 }
 
 // withUnnamed returns rules that also protect the jobs that no selector names, if that is wanted.
-func (r Rules) withUnnamed(wanted bool) Rules {
+func (r Rules) withUnnamed(fleet *eviction.JobSelector, wanted bool) Rules {
 	if wanted {
-		r.ProtectedPods = append(r.ProtectedPods, eviction.UnnamedJobs)
+		r.ProtectedPods = append(r.ProtectedPods, fleet.Unnamed())
 	}
 	return r
 }
@@ -78,7 +78,7 @@ func RulesFor(fleet *eviction.JobSelector, m *fettlev1alpha1.Maintenance, keepsJ
 	if keepsJobs {
 		return KeepingJobs(fleet, m.Spec.DrainConfig, m.Spec.PodNonInterruptLabels)
 	}
-	return namedRules(fleet, m).withUnnamed(WaitsForUnnamedJobs(m))
+	return namedRules(fleet, m).withUnnamed(fleet, WaitsForUnnamedJobs(m))
 }
 
 // namedRules has the selectors that apply to a Maintenance. Those of the FleetPolicy do unless it evicts jobs, or its own is empty.
@@ -101,7 +101,7 @@ func WaitsForUnnamedJobs(m *fettlev1alpha1.Maintenance) bool {
 // without the first no unnamed job.
 func KeepingJobs(fleet *eviction.JobSelector, d *nodewrightv1alpha1.DrainConfig, selector *metav1.LabelSelector) Rules {
 	own := eviction.OwnJobs(selector)
-	return NewRules(d, own, fleet).withUnnamed(!own.Protects())
+	return NewRules(d, own, fleet).withUnnamed(fleet, !own.Protects())
 }
 
 // On returns the rules for one node. namespace holds Fettle's own pods.
@@ -118,11 +118,12 @@ func (r Rules) Protects() bool {
 
 // Protected returns the pods that must finish before the drain.
 func (r Rules) Protected(pods []corev1.Pod, budgets eviction.Budgets) []eviction.Remaining {
+	reach := r.reach.Among(pods)
 	pods = slices.DeleteFunc(slices.Clone(pods), func(pod corev1.Pod) bool { return r.Eviction.CannotProtect(&pod) })
 	var protected []eviction.Remaining
 	for i := range pods {
 		selectors := r.ProtectedPods
-		isSound := !r.reach.Includes(&pods[i])
+		isSound := !reach.Includes(&pods[i])
 		if isSound {
 			selectors = r.sound
 		}
@@ -149,7 +150,7 @@ func (r Rules) Problem() string {
 	if r.Invalid == nil {
 		return ""
 	}
-	return "every pod is protected until you correct podNonInterruptLabels or protectedPods, in the work's spec or in the FleetPolicy: " + r.Invalid.Error()
+	return "every pod is protected until you correct podNonInterruptLabels, protectedPods or servicePods, in the work's spec or in the FleetPolicy: " + r.Invalid.Error()
 }
 
 // Preview is like eviction.Config.Preview, but also reports a protected pod as an obstacle.

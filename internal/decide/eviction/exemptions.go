@@ -94,11 +94,13 @@ func (s State) hasOtherNode(pod *corev1.Pod) bool {
 	return slices.ContainsFunc(s.OtherNodes, func(n *corev1.Node) bool { return !slices.ContainsFunc(n.Spec.Taints, repels) })
 }
 
-// BypassesCordon reports whether a pod tolerates the cordon, or its controller has chosen the node. The scheduler's binding leaves
-// no entry in managedFields.
+// BypassesCordon reports whether a pod tolerates the cordon, or its controller or a storage driver has chosen the node.
 func BypassesCordon(pod *corev1.Pod) bool {
-	return toleratesCordon(pod) || metav1.GetControllerOf(pod) != nil && slices.ContainsFunc(pod.ManagedFields, SetsNode)
+	return toleratesCordon(pod) || hasChosenNode(pod) && (metav1.GetControllerOf(pod) != nil || isStorage(pod))
 }
+
+// hasChosenNode reports whether a pod was created with its node. The scheduler's binding leaves no entry in managedFields.
+func hasChosenNode(pod *corev1.Pod) bool { return slices.ContainsFunc(pod.ManagedFields, SetsNode) }
 
 // SetsNode reports whether a writer of a pod has chosen its node.
 func SetsNode(e metav1.ManagedFieldsEntry) bool {

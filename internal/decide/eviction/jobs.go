@@ -32,16 +32,36 @@ func BudgetsIn(all []policyv1.PodDisruptionBudget) Budgets {
 	return func(namespace string) []policyv1.PodDisruptionBudget { return byNamespace[namespace] }
 }
 
-// UnnamedJobs selects the pods that are jobs although no selector names them: all but services. Its labels leave out the pods of
-// Deployments and DaemonSets, so that the API server need not send them. Use it with IsJob.
-var UnnamedJobs = func() labels.Selector {
-	selector, _ := labels.Parse("!pod-template-hash,!pod-template-generation") // it is valid
-	return unnamed{selector}
-}()
+// notReplicas leaves out the pods of Deployments and DaemonSets, so that the API server need not send them.
+var notReplicas, _ = labels.Parse("!pod-template-hash,!pod-template-generation") // it is valid
 
-type unnamed struct{ labels.Selector }
+// UnnamedJobs selects the pods that are jobs although no selector names them: all but services. Those include the pods that one of the
+// arguments selects. Use the result with IsJob.
+func UnnamedJobs(services ...labels.Selector) labels.Selector { return unnamed{notReplicas, services} }
 
-// SelectsUnnamed reports whether a selector is UnnamedJobs.
+type unnamed struct {
+	labels.Selector
+	services []labels.Selector
+}
+
+// Matches leaves out the named services. String cannot, because the API server accepts only one selector.
+func (u unnamed) Matches(l labels.Labels) bool {
+	return u.Selector.Matches(l) && !slices.ContainsFunc(u.services, func(s labels.Selector) bool { return s.Matches(l) })
+}
+
+// Key returns a text that is the same for two lists of selectors only if they protect the same pods.
+func Key(selectors ...labels.Selector) string {
+	var key strings.Builder
+	for _, s := range selectors {
+		key.WriteString(s.String() + ";")
+		if u, is := s.(unnamed); is {
+			key.WriteString("except(" + Key(u.services...) + ")")
+		}
+	}
+	return key.String()
+}
+
+// SelectsUnnamed reports whether a selector is a result of UnnamedJobs.
 func SelectsUnnamed(s labels.Selector) bool {
 	_, is := s.(unnamed)
 	return is
@@ -59,12 +79,14 @@ func IsJob(pod *corev1.Pod, selector labels.Selector, budgets Budgets) bool {
 func isService(pod *corev1.Pod, budgets Budgets) bool {
 	_, static := pod.Annotations[corev1.MirrorPodAnnotationKey]
 	switch owner := metav1.GetControllerOf(pod); {
-	case static:
+	case static, isStorage(pod), gpupods.IsReservation(pod):
 		return true
 	case owner == nil:
 		return false
-	case owner.Kind == slinkyWorkerKind && strings.HasPrefix(owner.APIVersion, slinkyGroup+"/"):
+	case gpupods.IsSlinkyWorker(pod):
 		return !RunsSlurmJobs(pod)
+	case owner.Kind == "Cluster" && strings.HasPrefix(owner.APIVersion, "postgresql.cnpg.io/"): // only some of its instances have a budget
+		return true
 	case owner.Kind == "DaemonSet", owner.Kind == "ReplicaSet", owner.Kind == "StatefulSet" && !gpupods.MayHaveGPU(pod, true):
 		return true
 	}

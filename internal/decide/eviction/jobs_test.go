@@ -57,7 +57,7 @@ func TestUnnamedPodIsAJobUnlessItIsAService(t *testing.T) {
 		},
 	} {
 		for name, changes := range cases {
-			if p := pod("a", changes...); IsJob(&p, UnnamedJobs, budgets) != want {
+			if p := pod("a", changes...); IsJob(&p, UnnamedJobs(), budgets) != want {
 				t.Errorf("%s: want IsJob to be %t", name, want)
 			}
 		}
@@ -68,7 +68,7 @@ func TestProtected(t *testing.T) {
 	unlabelled := func(p *corev1.Pod) { p.Labels = nil }
 	pods := []corev1.Pod{pod("named", ofDaemonSet), pod("service", unlabelled), pod("unnamed", unlabelled, unmanaged)}
 	var got []string
-	for _, job := range Protected(pods, BudgetsIn(nil), labels.SelectorFromSet(labels.Set{"app": "web"}), UnnamedJobs) {
+	for _, job := range Protected(pods, BudgetsIn(nil), labels.SelectorFromSet(labels.Set{"app": "web"}), UnnamedJobs()) {
 		got = append(got, fmt.Sprint(job.Name, " ", job.Message == NoSelectorMessage))
 	}
 	if fmt.Sprint(got) != "[named false unnamed true]" {

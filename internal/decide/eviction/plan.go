@@ -7,6 +7,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	"github.com/fettle-dev/fettle/internal/decide/gpupods"
 	"github.com/fettle-dev/fettle/internal/decide/podstate"
 	"github.com/fettle-dev/fettle/internal/decide/tolerations"
 )
@@ -59,7 +60,7 @@ const (
 const (
 	// Terminating means that the pod is being deleted.
 	Terminating Reason = "Terminating"
-	// AfterOthers means that pods with a lower priority are evicted first.
+	// AfterOthers means that the pods which may need this one go first.
 	AfterOthers Reason = "AfterOthers"
 	// BlockedByOthers means that no pod is evicted while other pods block the drain.
 	BlockedByOthers Reason = "BlockedByOthers"
@@ -69,9 +70,6 @@ const (
 
 // unschedulableTaint is the taint of cordoned nodes.
 var unschedulableTaint = corev1.Taint{Key: corev1.TaintNodeUnschedulable, Effect: corev1.TaintEffectNoSchedule}
-
-// criticalPriority is the lowest priority of system-critical pods (scheduling.SystemCriticalPriority).
-const criticalPriority = 2_000_000_000
 
 // skips reports whether a drain leaves a pod on the node because it has ended or belongs to the node.
 func (c Config) skips(pod *corev1.Pod) bool {
@@ -144,7 +142,7 @@ func (c Config) setAside(p *Plan, pod *corev1.Pod) bool {
 
 // addOverdue adds the pods that have outlasted their grace period. They count as stuck once the drain waits for nothing else.
 func (c Config) addOverdue(p *Plan, pods []*corev1.Pod) {
-	alone := len(p.Evict) == 0 && len(p.Remaining) == 0
+	alone := len(p.Evict) == 0 && !slices.ContainsFunc(p.Remaining, func(r Remaining) bool { return r.Reason != AfterOthers })
 	for _, pod := range pods {
 		remaining := c.TerminatingPod(pod)
 		if alone {
@@ -159,49 +157,61 @@ func (p *Plan) hasPodsToEvict() bool {
 	return len(p.Evict) > 0 || slices.ContainsFunc(p.Remaining, func(r Remaining) bool { return r.Reason != Terminating })
 }
 
-// Plan classifies the pods of a node. Nothing is evicted while any pod blocks the drain, because a partial drain is
-// useless. System-critical pods are evicted after the others have left. Fettle's own pods are evicted last, because one of
-// them may run the drain.
+// leaving returns the pods that the drain waits for, and adds the others to the plan. A reservation pod stays with a pod of its group.
+func (c Config) leaving(p *Plan, pods []corev1.Pod) (all []*corev1.Pod) {
+	for i := range pods {
+		if !c.setAside(p, &pods[i]) {
+			all = append(all, &pods[i])
+		}
+	}
+	return slices.DeleteFunc(all, func(pod *corev1.Pod) bool {
+		stays := slices.ContainsFunc(p.Skipped, func(other *corev1.Pod) bool { return gpupods.Reserves(pod, other) })
+		if stays {
+			p.Skipped = append(p.Skipped, pod)
+		}
+		return stays
+	})
+}
+
+// onlyRebootEnds reports whether a pod has outlasted its grace period on a node that stops no pod, and is rebooted next. Later rounds
+// need not wait for it, and their delays would add up to more than a repair's timeout.
+func (c Config) onlyRebootEnds(pod *corev1.Pod) bool {
+	return c.NodeNotReady && !c.State.StuckBefore.IsZero() && c.State.isOverdue(pod)
+}
+
+// Plan classifies the pods of a node. Nothing is evicted while any pod blocks the drain, because a partial drain is useless. Otherwise
+// the pods go in rounds, so that none loses its volume or its GPU. Fettle's own pods are evicted last, because one of them may run
+// the drain.
 func (c Config) Plan(pods []corev1.Pod) Plan {
 	var p Plan
-	var regular, critical, overdue []*corev1.Pod
-	regularRemain := false // whether a non-critical pod is still on the node
-	for i := range pods {
-		pod := &pods[i]
-		if c.setAside(&p, pod) {
-			continue
+	var waiting, overdue []*corev1.Pod
+	current := lastRound
+	blocked := false
+	for _, pod := range c.leaving(&p, pods) {
+		if !c.onlyRebootEnds(pod) {
+			current = min(current, roundOf(pod))
 		}
-		if c.State.isOverdue(pod) {
-			overdue = append(overdue, pod)
-			continue
-		}
-		isCritical := pod.Spec.Priority != nil && *pod.Spec.Priority >= criticalPriority
-		regularRemain = regularRemain || !isCritical
 		switch reason := c.blockReason(pod); {
+		case c.State.isOverdue(pod):
+			overdue = append(overdue, pod)
 		case pod.DeletionTimestamp != nil:
 			p.Remaining = append(p.Remaining, c.TerminatingPod(pod))
 		case reason != "":
 			p.Remaining = append(p.Remaining, RemainingPod(pod, reason, reasonMessages[reason]))
-		case isCritical:
-			critical = append(critical, pod)
+			blocked = true
 		default:
-			regular = append(regular, pod)
+			waiting = append(waiting, pod)
 		}
 	}
-	hold := func(pods []*corev1.Pod, reason Reason) {
-		for _, pod := range pods {
-			p.Remaining = append(p.Remaining, RemainingPod(pod, reason, reasonMessages[reason]))
+	for _, pod := range waiting {
+		switch {
+		case blocked:
+			p.Remaining = append(p.Remaining, RemainingPod(pod, BlockedByOthers, reasonMessages[BlockedByOthers]))
+		case roundOf(pod) > current:
+			p.Remaining = append(p.Remaining, RemainingPod(pod, AfterOthers, reasonMessages[AfterOthers]))
+		default:
+			p.Evict = append(p.Evict, pod)
 		}
-	}
-	switch {
-	case slices.ContainsFunc(p.Remaining, func(l Remaining) bool { return l.Reason == UnmanagedPod || l.Reason == EmptyDirData }):
-		hold(regular, BlockedByOthers)
-		hold(critical, BlockedByOthers)
-	case regularRemain:
-		p.Evict = regular
-		hold(critical, AfterOthers)
-	default:
-		p.Evict = critical
 	}
 	if p.hasPodsToEvict() {
 		p.Move = nil
@@ -211,9 +221,9 @@ func (c Config) Plan(pods []corev1.Pod) Plan {
 }
 
 var reasonMessages = map[Reason]string{
-	UnmanagedPod:     "no controller would recreate it: delete it, or set drainConfig.force",
-	EmptyDirData:     "its emptyDir volumes would be lost: delete it, or set drainConfig.deleteEmptyDirData",
-	AfterOthers:      "system-critical pods are evicted last",
+	UnmanagedPod:     "no controller would recreate it: evict it, or set drainConfig.force",
+	EmptyDirData:     "its emptyDir volumes would be lost: evict it, or set drainConfig.deleteEmptyDirData",
+	AfterOthers:      "evicted after the other pods, which may need it",
 	BlockedByOthers:  "not evicted while other pods block the drain",
 	Replacement:      "came to the cordoned node during the drain",
 	NoOtherNode:      "no other node is schedulable",

@@ -6,9 +6,12 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	policyv1 "k8s.io/api/policy/v1"
+	apimeta "k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/utils/ptr"
+
+	"github.com/fettle-dev/fettle/internal/decide/podstate"
 )
 
 // Preview reports whether a drain would remove a pod, and what would block that now. obstacle has no reason if nothing would.
@@ -44,12 +47,9 @@ func Refusal(pod *corev1.Pod, budgets []policyv1.PodDisruptionBudget) (_ Remaini
 }
 
 func allowsEviction(b *policyv1.PodDisruptionBudget, pod *corev1.Pod) bool {
-	ready := slices.ContainsFunc(pod.Status.Conditions, func(c corev1.PodCondition) bool {
-		return c.Type == corev1.PodReady && c.Status == corev1.ConditionTrue
-	})
 	enoughHealthy := b.Status.DesiredHealthy > 0 && b.Status.CurrentHealthy >= b.Status.DesiredHealthy
 	freesUnready := enoughHealthy || ptr.Deref(b.Spec.UnhealthyPodEvictionPolicy, "") == policyv1.AlwaysAllow
-	return b.Status.DisruptionsAllowed > 0 || !ready && freesUnready
+	return b.Status.DisruptionsAllowed > 0 || !podstate.IsReady(pod) && freesUnready
 }
 
 // BudgetsOf returns the budgets that select a pod, among those of its namespace.
@@ -71,6 +71,9 @@ func BlockedBy(pod *corev1.Pod, selecting []*policyv1.PodDisruptionBudget) Remai
 		return RemainingPod(pod, ManyPodDisruptionBudgets, "cannot be evicted because more than one PodDisruptionBudget selects it")
 	}
 	b := selecting[0]
+	if c := apimeta.FindStatusCondition(b.Status.Conditions, policyv1.DisruptionAllowedCondition); c != nil && c.Reason == policyv1.SyncFailedReason {
+		return RemainingPod(pod, PodDisruptionBudgetDeadlock, fmt.Sprintf("PodDisruptionBudget %s never allows an eviction, because Kubernetes cannot evaluate it: %s; if the pods' owner has no scale, set minAvailable to a whole number", b.Name, c.Message))
+	}
 	if b.Status.ObservedGeneration == b.Generation && b.Status.ExpectedPods > 0 && b.Status.ExpectedPods <= b.Status.DesiredHealthy {
 		return RemainingPod(pod, PodDisruptionBudgetDeadlock, fmt.Sprintf("PodDisruptionBudget %s requires %d healthy pods of %d and never allows an eviction: add replicas or change the budget", b.Name, b.Status.DesiredHealthy, b.Status.ExpectedPods))
 	}

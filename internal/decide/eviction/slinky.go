@@ -8,9 +8,6 @@ import (
 // slinkyBusyLabel is "true" on a worker pod of Slinky while Slurm runs jobs in it.
 const slinkyBusyLabel = "nodeset.slinky.slurm.net/pod-protect"
 
-// The owner of a worker pod of Slinky has this group and kind.
-const slinkyGroup, slinkyWorkerKind = "slinky.slurm.net", "NodeSet"
-
 const slurmJobsMessage = "runs Slurm jobs: waiting for them to finish"
 
 // RunsSlurmJobs reports whether a pod is a busy worker of Slinky. The pod outlives its jobs, and deleting it kills them.

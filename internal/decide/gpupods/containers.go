@@ -40,9 +40,10 @@ func requestsDevice(r corev1.ResourceRequirements) bool {
 	return hasClaim(r) || hasLimit(r, func(name corev1.ResourceName) bool { return strings.Contains(string(name), "/") })
 }
 
-// MayHaveGPU reports whether a pod requests a GPU. A pod does not show what its claims are for, so they count where GPUs are claimed.
+// MayHaveGPU reports whether a pod requests a GPU or has a share of one. A pod does not show what its claims are for, so they count where
+// GPUs are claimed.
 func MayHaveGPU(pod *corev1.Pod, usesDRA bool) bool {
-	return len(containersWith(pod, requestsGPU)) > 0 || usesDRA && len(containersWith(pod, hasClaim)) > 0
+	return len(containersWith(pod, requestsGPU)) > 0 || len(groupsOf(pod)) > 0 || usesDRA && len(containersWith(pod, hasClaim)) > 0
 }
 
 // statusesOf leaves out the containers without a GPU, such as a sidecar for logs.
@@ -67,6 +68,15 @@ func endedBefore(pod *corev1.Pod, t time.Time) bool {
 
 func exitedSince(s corev1.ContainerState, t time.Time) bool {
 	return s.Terminated != nil && !s.Terminated.FinishedAt.Time.Before(t)
+}
+
+// restartedInPlace reports whether the kubelet has restarted all containers of the pod since a time, or is doing so. It then replaces the
+// last state with one that has no time.
+func restartedInPlace(s corev1.ContainerStatus, since time.Time) bool {
+	if last := s.LastTerminationState.Terminated; last == nil || last.Reason != "RestartingAllContainers" {
+		return false
+	}
+	return s.State.Waiting != nil || s.State.Running != nil && !s.State.Running.StartedAt.Time.Before(since)
 }
 
 func failedSince(s corev1.ContainerState, t time.Time) bool {

@@ -13,6 +13,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/decide/hoststatus"
 	"github.com/fettle-dev/fettle/internal/decide/parts"
 	"github.com/fettle-dev/fettle/internal/decide/podstate"
+	"github.com/fettle-dev/fettle/internal/reasons"
 )
 
 const (
@@ -33,12 +34,14 @@ var processFaults = []string{"XidApplicationFault", "XidContactSupport"}
 type Link int
 
 const (
-	// HasGPU means that the kubelet has named the pod.
+	// HasGPU means that the kubelet has named the pod, or its reservation pod.
 	HasGPU Link = iota
 	// FailedWithGPU means that the pod failed when the fault started. The kubelet forgets the devices of such a pod at once.
 	FailedWithGPU
 	// Rejected means that the kubelet could not start the pod. One lost GPU makes NVIDIA's device plugin fail for all.
 	Rejected
+	// Stuck means that a process of the pod is stuck in the GPU's driver for good.
+	Stuck
 )
 
 // Hit is a pod that a fault has hit.
@@ -46,13 +49,15 @@ type Hit struct {
 	Pod   *corev1.Pod
 	Fault fettlev1alpha1.HostFault
 	Link  Link
+	// reservation is the pod that the kubelet has named in place of this one, or empty.
+	reservation string
 }
 
 // Faults returns the open faults of a Host's GPUs that stop jobs or end processes. host may be nil.
 func Faults(host *fettlev1alpha1.Host) []fettlev1alpha1.HostFault {
 	return hoststatus.Faults(host, func(f fettlev1alpha1.HostFault) bool {
 		hitsPods := f.Class.StopsJobs() || slices.Contains(processFaults, f.Reason) && !f.Silenced
-		return f.IsOpen() && hitsPods && (len(f.Pods) > 0 || isGPU(host.Status.Hardware, f.Part))
+		return f.IsOpen() && hitsPods && (len(f.Pods) > 0 || reasons.IsPodSubject(f.Part) || isGPU(host.Status.Hardware, f.Part))
 	})
 }
 
@@ -60,13 +65,16 @@ func isGPU(hardware *fettlev1alpha1.HostHardware, part string) bool {
 	return slices.ContainsFunc(parts.Named(hardware, []string{part}), func(p fettlev1alpha1.Part) bool { return p.Kind == fettlev1alpha1.PartGPU })
 }
 
-// Hits returns the pods of a node that each of its Faults has hit.
+// Hits returns the pods of a node that each of its Faults has hit. The pods of a group take the place of its reservation pod.
 func Hits(node *corev1.Node, host *fettlev1alpha1.Host, pods []corev1.Pod) (all []Hit) {
 	for _, fault := range Faults(host) {
 		var hits []Hit
+		sharing := reservationsOf(fault.Pods, pods)
 		for i := range pods {
-			if link, linked := linkOf(&pods[i], fault, hoststatus.UsesDRA(host)); linked && pods[i].Spec.NodeName == node.Name {
-				hits = append(hits, Hit{&pods[i], fault, link})
+			hit := Hit{Pod: &pods[i], Fault: fault, reservation: sharing[nameOf(&pods[i])]}
+			if link, linked := hit.link(hoststatus.UsesDRA(host)); linked && pods[i].Spec.NodeName == node.Name {
+				hit.Link = link
+				hits = append(hits, hit)
 			}
 		}
 		if since, alone := heldAloneSince(node, hits); alone { // a pod that failed after that had another GPU
@@ -77,10 +85,15 @@ func Hits(node *corev1.Node, host *fettlev1alpha1.Host, pods []corev1.Pod) (all 
 	return all
 }
 
-func linkOf(pod *corev1.Pod, fault fettlev1alpha1.HostFault, usesDRA bool) (_ Link, linked bool) {
+func (h Hit) link(usesDRA bool) (_ Link, linked bool) {
+	pod, fault := h.Pod, h.Fault
 	earliest := fault.Start.Add(-detectionDelay)
 	switch {
-	case slices.Contains(fault.Pods, pod.Namespace+"/"+pod.Name):
+	case reasons.IsPodSubject(fault.Part):
+		return Stuck, fault.Part == reasons.PodSubject(string(pod.UID))
+	case IsReservation(pod):
+		return 0, false
+	case h.reservation != "", slices.Contains(fault.Pods, nameOf(pod)):
 		return HasGPU, !endedBefore(pod, earliest) // before Kubernetes 1.34, the kubelet can name such pods
 	case pod.Status.Phase != corev1.PodFailed, !MayHaveGPU(pod, usesDRA):
 		return 0, false
@@ -94,7 +107,7 @@ func linkOf(pod *corev1.Pod, fault fettlev1alpha1.HostFault, usesDRA bool) (_ Li
 }
 
 func (h Hit) hadGPUAtStart() bool {
-	return h.Link == HasGPU && !startOf(h.Pod).After(h.Fault.Start.Time)
+	return (h.Link == HasGPU || h.Link == Stuck) && !startOf(h.Pod).After(h.Fault.Start.Time)
 }
 
 // Runs reports whether the pod still has the GPU, and is not about to leave.
@@ -105,10 +118,16 @@ func (h Hit) RunsBroken() bool {
 	return h.Runs() && h.Fault.PodList == fettlev1alpha1.PodsComplete && h.Fault.Class == fettlev1alpha1.ClassBroken
 }
 
-// Crashed reports whether a container has failed on the GPU since the fault began, and the pod keeps that GPU.
+// Crashed reports whether a container is stuck or has failed on the GPU since the fault began, and the pod keeps that GPU.
 func (h Hit) Crashed() bool {
+	if h.Link == Stuck {
+		return h.Runs()
+	}
 	return h.Runs() && slices.ContainsFunc(statusesOf(h.Pod), func(s corev1.ContainerStatus) bool {
 		since := h.Fault.Start.Time
+		if restartedInPlace(s, since) {
+			return true
+		}
 		if s.State.Running == nil { // it may never start again
 			since = since.Add(-detectionDelay)
 		}
@@ -135,6 +154,8 @@ func (h Hit) Describe() string {
 	switch h.Link {
 	case FailedWithGPU:
 		return pod + " failed when a GPU of the node got the fault " + h.Fault.Describe() + "; the pod may have had that GPU"
+	case Stuck:
+		return pod + " is stuck in the GPU driver, and will never finish: " + h.Fault.Reason
 	case Rejected:
 		return pod + " could not start while a GPU of the node had the fault " + h.Fault.Describe()
 	default:

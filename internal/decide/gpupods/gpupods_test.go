@@ -107,6 +107,10 @@ func TestHitsAndTheirWorkloads(t *testing.T) {
 
 func TestCrashed(t *testing.T) {
 	running := corev1.ContainerState{Running: &corev1.ContainerStateRunning{}}
+	runningSince := func(after time.Duration) corev1.ContainerState {
+		return corev1.ContainerState{Running: &corev1.ContainerStateRunning{StartedAt: metav1.NewTime(start.Add(after))}}
+	}
+	inPlace := corev1.ContainerState{Terminated: &corev1.ContainerStateTerminated{ExitCode: 137, Reason: "RestartingAllContainers"}}
 	waiting := func(reason string) corev1.ContainerState {
 		return corev1.ContainerState{Waiting: &corev1.ContainerStateWaiting{Reason: reason}}
 	}
@@ -123,6 +127,9 @@ func TestCrashed(t *testing.T) {
 		"has not crashed again yet":          {"main", waiting("CrashLoopBackOff"), exit(1, -4*time.Minute), false},
 		"is stopped by its probe repeatedly": {"main", waiting("CrashLoopBackOff"), exit(0, time.Minute), true},
 		"has finished":                       {"main", exit(0, time.Minute), corev1.ContainerState{}, false},
+		"waits for a restart in place":       {"main", waiting("RestartingAllContainers"), inPlace, true},
+		"has restarted in place":             {"main", runningSince(time.Second), inPlace, true},
+		"did so before the fault":            {"main", runningSince(-time.Second), inPlace, false},
 		"a sidecar has failed":               {"logs", running, exit(1, time.Minute), false},
 	} {
 		pod := newPod("a")

@@ -1,6 +1,7 @@
 package gpupods
 
 import (
+	"maps"
 	"slices"
 	"time"
 
@@ -24,12 +25,22 @@ type Reach struct {
 	Changes time.Time
 }
 
-// Includes reports whether the faults have broken a pod.
-func (r Reach) Includes(pod *corev1.Pod) bool {
-	return !r.Limited || slices.Contains(r.Pods, pod.Namespace+"/"+pod.Name)
+// Among returns the Reach with the pods of a node that share a broken GPU through a reservation pod.
+func (r Reach) Among(pods []corev1.Pod) Reach {
+	r.Pods = slices.AppendSeq(slices.Clone(r.Pods), maps.Keys(reservationsOf(r.Pods, pods)))
+	return r
 }
 
-// Spared returns those of the pods, as NAMESPACE/NAME, that the faults have not broken.
+// Includes reports whether the faults have broken a pod.
+func (r Reach) Includes(pod *corev1.Pod) bool {
+	return !r.Limited || slices.Contains(r.Pods, nameOf(pod))
+}
+
+// Covers reports whether a pod has a GPU that the faults have broken, itself or through its reservation pod.
+func (r Reach) Covers(h Hit) bool { return r.Includes(h.Pod) || slices.Contains(r.Pods, h.reservation) }
+
+// Spared returns those of the pods, as NAMESPACE/NAME, that the faults have not broken. A name does not show that a pod shares a broken
+// GPU, so a repair waits for such a pod until it is evicted, as a Hit.
 func (r Reach) Spared(pods []string) []string {
 	return slices.DeleteFunc(slices.Clone(pods), func(pod string) bool { return !r.Limited || slices.Contains(r.Pods, pod) })
 }

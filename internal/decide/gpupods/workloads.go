@@ -54,13 +54,25 @@ func isScheduledTime(suffix string, created time.Time) bool {
 	return found && err == nil && created.Sub(time.Unix(minutes*60, 0)).Abs() < maxCronDelay
 }
 
-// Workloads returns Host.status.workloads with those of the hits. It does not modify its arguments.
+// IsSlinkyWorker reports whether a pod belongs to a NodeSet of Slinky.
+func IsSlinkyWorker(pod *corev1.Pod) bool {
+	owner := metav1.GetControllerOf(pod)
+	return owner != nil && owner.Kind == "NodeSet" && strings.HasPrefix(owner.APIVersion, "slinky.slurm.net/")
+}
+
+// isSlurmWorker reports whether a pod is a worker of Slinky or Soperator.
+func isSlurmWorker(pod *corev1.Pod) bool {
+	return IsSlinkyWorker(pod) || pod.Labels["slurm.nebius.ai/worker"] == "true"
+}
+
+// Workloads returns Host.status.workloads with those of the hits. It does not modify its arguments. It leaves out Slurm's workers, whose
+// common owner does not show that the same job had the GPUs.
 func Workloads(known []fettlev1alpha1.FaultWorkload, hits []Hit) []fettlev1alpha1.FaultWorkload {
 	all := slices.Clone(known)
 	for _, h := range hits {
-		if f := h.Fault; h.hadGPUAtStart() || h.isOnlyCandidate(hits) {
+		if f := h.Fault; !isSlurmWorker(h.Pod) && (h.hadGPUAtStart() || h.isOnlyCandidate(hits)) {
 			all = append(all, fettlev1alpha1.FaultWorkload{
-				Workload: WorkloadOf(h.Pod), Check: f.Check, Reason: f.Reason, Part: f.Part, Start: f.Start, Inferred: h.Link != HasGPU,
+				Workload: WorkloadOf(h.Pod), Check: f.Check, Reason: f.Reason, Part: f.Part, Start: f.Start, Inferred: h.Link == FailedWithGPU,
 			})
 		}
 	}

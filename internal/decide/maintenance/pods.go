@@ -33,12 +33,12 @@ const (
 // Eviction returns which pods the drain of a Maintenance removes now.
 func Eviction(m *fettlev1alpha1.Maintenance, h faults.Health, now time.Time) eviction.State {
 	e := eviction.State{Now: now, NodeDead: h.IsDead(now), Started: drainStart(m)}
-	_, repairReboots := nextReboot(m)
+	_, reboots := nextReboot(m)
 	stuckBefore := h.Unobserved.Ago(now, stuckAfter)
 	switch {
 	case rebootsAfterTimeout(m, drainClock(m, h, now)):
 		e.StuckBefore = now
-	case repairReboots, drainsForReboot(m) && h.NotReadyBefore(stuckBefore): // nothing but the reboot can end the pods
+	case reboots, rebootsOnceEmpty(m) && h.NotReadyBefore(stuckBefore): // nothing but the reboot can end the pods
 		e.StuckBefore = stuckBefore
 	}
 	return e

@@ -12,21 +12,22 @@ import (
 	"github.com/fettle-dev/fettle/internal/decide/planner"
 )
 
-// nextReboot returns the step of an active repair that reboots the node: the current one, or one that follows without a user.
+// nextReboot returns the step of an active Maintenance that reboots the node: the current one, or one of a repair that follows without
+// a user.
 func nextReboot(m *fettlev1alpha1.Maintenance) (step int, found bool) {
 	a := Current(m)
 	switch {
-	case a == nil, !isRepair(m):
+	case a == nil:
 		return 0, false
 	case endsPods(a.Action):
 		return int(a.Step), true
-	case a.Action == fettlev1alpha1.StepHold, hasActed(a):
+	case !isRepair(m), a.Action == fettlev1alpha1.StepHold, hasActed(a):
 		return 0, false
 	}
 	return rebootFrom(m, int(a.Step)+1)
 }
 
-// rebootsAfterTimeout reports whether the drain of a repair has timed out, and a reboot follows that can end stuck pods.
+// rebootsAfterTimeout reports whether a drain has timed out, and a reboot follows that can end stuck pods.
 func rebootsAfterTimeout(m *fettlev1alpha1.Maintenance, clock planner.DrainInput) bool {
 	_, reboots := nextReboot(m)
 	return reboots && clock.Expired()
@@ -47,13 +48,10 @@ func rebootFrom(m *fettlev1alpha1.Maintenance, first int) (step int, found bool)
 	return step, endsPods(actionAt(m, step))
 }
 
-// drainsForReboot reports whether the current step reboots the node, or a repair that reboots it starts again once it is empty.
-func drainsForReboot(m *fettlev1alpha1.Maintenance) bool {
-	if a := Current(m); a != nil {
-		return endsPods(a.Action)
-	}
+// rebootsOnceEmpty reports whether a repair that reboots the node starts again once that is empty.
+func rebootsOnceEmpty(m *fettlev1alpha1.Maintenance) bool {
 	reboots := func(s fettlev1alpha1.MaintenanceStep) bool { return endsPods(s.Action()) }
-	return AwaitsEmptyNode(m) && slices.ContainsFunc(m.Spec.Steps, reboots)
+	return Current(m) == nil && AwaitsEmptyNode(m) && slices.ContainsFunc(m.Spec.Steps, reboots)
 }
 
 // onlyStuckPodsRemain reports whether the last drain step found nothing but pods that have outlasted their grace period.
@@ -87,7 +85,7 @@ func (v *view) skipToReboot() bool {
 // PassesStuckPodsAt returns when a waiting Maintenance stops waiting for pods whose grace period ends at the given time, and
 // whether it ever does. graceEnds is zero for pods that are not terminating.
 func PassesStuckPodsAt(m *fettlev1alpha1.Maintenance, h faults.Health, graceEnds time.Time) (_ time.Time, passes bool) {
-	_, reboots := rebootFrom(m, firstStep(m))
-	repairReboots := isRepair(m) && reboots
-	return h.Unobserved.Deadline(graceEnds, stuckAfter+time.Second), repairReboots && !graceEnds.IsZero()
+	step, found := rebootFrom(m, firstStep(m))
+	reboots := found && (isRepair(m) || step == firstStep(m))
+	return h.Unobserved.Deadline(graceEnds, stuckAfter+time.Second), reboots && !graceEnds.IsZero()
 }

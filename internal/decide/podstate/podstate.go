@@ -1,8 +1,9 @@
-// Package podstate decides whether a pod can still run a container. It does no I/O.
+// Package podstate decides whether a pod can still run a container, and whether it is Ready. It does no I/O.
 package podstate
 
 import (
 	"slices"
+	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/utils/ptr"
@@ -56,4 +57,20 @@ func restarts(c *corev1.Container, ofPod corev1.RestartPolicy, code int32) bool 
 	default:
 		return true
 	}
+}
+
+// IsReady reports whether the condition Ready of a pod is True.
+func IsReady(pod *corev1.Pod) bool { return readiness(pod).Status == corev1.ConditionTrue }
+
+// UnreadySince returns since when the condition Ready of a pod is False.
+func UnreadySince(pod *corev1.Pod) (_ time.Time, unready bool) {
+	c := readiness(pod)
+	return c.LastTransitionTime.Time, c.Status == corev1.ConditionFalse
+}
+
+func readiness(pod *corev1.Pod) corev1.PodCondition {
+	if at := slices.IndexFunc(pod.Status.Conditions, func(c corev1.PodCondition) bool { return c.Type == corev1.PodReady }); at >= 0 {
+		return pod.Status.Conditions[at]
+	}
+	return corev1.PodCondition{}
 }

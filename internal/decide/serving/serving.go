@@ -15,6 +15,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/decide/eviction"
 	"github.com/fettle-dev/fettle/internal/decide/faults"
 	"github.com/fettle-dev/fettle/internal/decide/nodemeta"
+	"github.com/fettle-dev/fettle/internal/decide/podstate"
 )
 
 // Selector is the selector of the webhook's Service.
@@ -64,7 +65,5 @@ func IsEndpoint(pod *corev1.Pod) bool {
 
 // IsReady reports whether a pod receives the requests to its Services.
 func IsReady(pod *corev1.Pod) bool {
-	return pod.DeletionTimestamp == nil && slices.ContainsFunc(pod.Status.Conditions, func(c corev1.PodCondition) bool {
-		return c.Type == corev1.PodReady && c.Status == corev1.ConditionTrue
-	})
+	return pod.DeletionTimestamp == nil && podstate.IsReady(pod)
 }

@@ -159,7 +159,7 @@ func (c *Cluster) orderRequests(f *planner.Fleet, state repair.Fleet, requests [
 		}
 		r.WhenIdle = maintenance.AwaitsIdleNode(m, c.Now)
 		busy := c.isBusy(jobs, m.Spec.NodeName)
-		if at, passes := maintenance.PassesStuckPodsAt(m, state.Nodes[r.Node].Health, jobs.GraceEnds[m.Spec.NodeName]); passes && !c.before(at) {
+		if c.passesStuckPods(m, state.Nodes[r.Node].Health, jobs) {
 			continue
 		}
 		if at, silent := state.Nodes[r.Node].DeadAt(); silent && !c.before(at) { // its jobs cannot finish
@@ -178,6 +178,12 @@ func (c *Cluster) orderRequests(f *planner.Fleet, state repair.Fleet, requests [
 	if c.hasRacks() {
 		c.groupRequests(f, state, requests, minAge, jobsOf)
 	}
+}
+
+// passesStuckPods reports whether all jobs on the node of a Maintenance are pods that only its reboot can end.
+func (c *Cluster) passesStuckPods(m *fettlev1alpha1.Maintenance, h faults.Health, jobs Jobs) bool {
+	at, passes := maintenance.PassesStuckPodsAt(m, h, jobs.GraceEnds[m.Spec.NodeName])
+	return passes && !c.before(at)
 }
 
 // soundJobs returns the jobs on the node of a repair that its faults have not broken. waits is false if it need not wait for any.
@@ -208,7 +214,7 @@ func hangHint(m *fettlev1alpha1.Maintenance, keeps planner.Reason) string {
 func (c *Cluster) cachedJobs() func(drains.Rules) Jobs {
 	bySelector := map[string]Jobs{}
 	return func(rules drains.Rules) Jobs {
-		key := fmt.Sprint(rules.ProtectedPods, rules.Invalid)
+		key := fmt.Sprint(eviction.Key(rules.ProtectedPods...), rules.Invalid)
 		if _, known := bySelector[key]; !known {
 			bySelector[key] = c.JobsOf(rules)
 		}

@@ -99,7 +99,8 @@ func (c *Cluster) groupRequests(f *planner.Fleet, state repair.Fleet, requests [
 		}
 		if r.Active && !m.Finished() && !maintenance.IsDrained(m) && !maintenance.Acted(m) {
 			jobs := jobsOf(drains.RulesAt(c.Snapshot.Protected, m, false, c.Now))
-			r.HasJobs = c.isBusy(jobs, n.Name) || jobs.Unknown && !jobs.Overdue
+			busy := c.isBusy(jobs, n.Name) && !c.passesStuckPods(m, state.Nodes[r.Node].Health, jobs)
+			r.HasJobs = busy || jobs.Unknown && !jobs.Overdue
 		}
 	}
 	tried, justReturned := c.lastSuccesses(f, state, running)

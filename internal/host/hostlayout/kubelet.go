@@ -141,3 +141,16 @@ func RunsInPod(host *hostfs.Root, pid string) bool {
 	cgroups, _ := host.ReadFile("/proc/" + pid + "/cgroup")
 	return podCgroup.Match(cgroups)
 }
+
+// podUID matches the UID in the name of a pod's cgroup. The systemd driver writes it with underscores.
+var podUID = regexp.MustCompile(`[/-]pod([0-9a-f_-]{32,36})\b`)
+
+// PodUID returns the UID of the pod in whose cgroup a process runs, or "".
+func PodUID(host *hostfs.Root, pid string) string {
+	cgroups, _ := host.ReadFile("/proc/" + pid + "/cgroup")
+	match := podUID.FindSubmatch(cgroups)
+	if match == nil {
+		return ""
+	}
+	return strings.ReplaceAll(string(match[1]), "_", "-")
+}

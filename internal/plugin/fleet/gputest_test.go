@@ -23,12 +23,3 @@ func TestReleaseWithoutAGPUTestIsNotForced(t *testing.T) {
 		t.Errorf("got %s, and a verification that is %s", m.State(), fleet.AttemptState(m.Recheck))
 	}
 }
-
-func TestLongWaitOfAGPUTestEndsWithATest(t *testing.T) {
-	o := fleettest.Cluster(t, fleettest.Requested, fleettest.AsGPUTest)
-	command := fleet.LongWait{Work: &o.Maintenances[0]}.GoOnWithout("a", nil, fleettest.Hints)
-	fleettest.InOrder(t, command, "fettle test a --reason=firmware --duration=10m0s --urgent")
-
-	o = fleettest.Cluster(t, fleettest.Requested, fleettest.AsGPUTest, fleettest.AsRepair, fleettest.WhenIdle)
-	fleettest.InOrder(t, fleet.LongWait{Work: &o.Maintenances[0]}.GoOnWithout("a", nil, fleettest.Hints), "!reboot", "!hold")
-}

@@ -1,6 +1,7 @@
 package fleet
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 
@@ -53,6 +54,24 @@ func (h Hints) Request(m *fettlev1alpha1.Maintenance, flags ...string) string {
 func (h Hints) Kubectl(args ...string) string {
 	need, _ := roles.OfKubectl(args...)
 	return h.WithRole(need, ShellLine("kubectl", slices.Concat(h.Flags, args)))
+}
+
+// Evict returns the command that evicts these pods, given as NAMESPACE/NAME, and no others. kubectl has no verb for that. A deletion would
+// pass a PodDisruptionBudget, and shut down a virtual machine that an eviction migrates. The API server responds to the latter with an
+// error, so no pod depends on the one before.
+func (h Hints) Evict(pods ...string) string {
+	var commands []string
+	var lacking roles.Need
+	for _, pod := range pods {
+		namespace, name, _ := strings.Cut(pod, "/")
+		body := ShellLine("echo", []string{fmt.Sprintf(`{"metadata":{"name":%q}}`, name)})
+		post := slices.Concat(h.Flags, []string{"create", "--raw", "/api/v1/namespaces/" + namespace + "/pods/" + name + "/eviction", "-f", "-"})
+		commands = append(commands, body+" | "+ShellLine("kubectl", post))
+		if need := roles.Evict.In(namespace); h.Lacks != nil && h.Lacks(need) {
+			lacking = need
+		}
+	}
+	return h.WithRole(lacking, strings.Join(commands, "; "))
 }
 
 // WithRole adds the role to a command line, unless the reader may run it.

@@ -22,7 +22,8 @@ const maxBusyNodes = 10
 func (r *request) announceJobs(ctx context.Context, s *session.Session, c client.Client, nodes []string) {
 	var policy fettlev1alpha1.FleetPolicy
 	err := client.IgnoreNotFound(c.Get(ctx, client.ObjectKey{Name: fettlev1alpha1.FleetPolicyName}, &policy))
-	selectors, invalid := eviction.FleetJobs(&policy.Spec).Parse()
+	chosen := eviction.FleetJobs(&policy.Spec)
+	selectors, invalid := chosen.Parse()
 	if len(invalid) > 0 {
 		s.Warnf("every pod is protected until you correct the FleetPolicy: %v", invalid[0])
 	}
@@ -31,7 +32,7 @@ func (r *request) announceJobs(ctx context.Context, s *session.Session, c client
 		only = nodes[0]
 	}
 	var each []view.Jobs
-	for _, selector := range append(selectors, eviction.UnnamedJobs) {
+	for _, selector := range append(selectors, chosen.Unnamed()) {
 		found, unread := fleet.ListJobs(ctx, c, selector, only)
 		each, err = append(each, found), cmp.Or(err, unread)
 	}

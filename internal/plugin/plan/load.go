@@ -13,6 +13,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/decide/eviction"
 	"github.com/fettle-dev/fettle/internal/decide/view"
 	"github.com/fettle-dev/fettle/internal/plugin/fleet"
 	"github.com/fettle-dev/fettle/internal/plugin/forecast"
@@ -108,13 +109,13 @@ func addPods(ctx context.Context, s *session.Session, drains *forecast.Drains) e
 func jobLister(ctx context.Context, s *session.Session, c client.Reader) func(labels.Selector) view.Jobs {
 	listed := map[string]view.Jobs{}
 	return func(selector labels.Selector) view.Jobs {
-		jobs, known := listed[selector.String()]
+		jobs, known := listed[eviction.Key(selector)]
 		if !known {
 			var err error
 			if jobs, err = fleet.ListJobs(ctx, c, selector, ""); err != nil {
 				s.Warnf("the order of nodes leaves out protected pods: %s", s.Explain(ctx, err))
 			}
-			listed[selector.String()] = jobs
+			listed[eviction.Key(selector)] = jobs
 		}
 		return jobs
 	}

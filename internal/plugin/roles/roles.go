@@ -63,6 +63,8 @@ func CutNote(line string) (command, note string) {
 var (
 	// ReleaseFaults is the release of a node that has no quarantine and no hold.
 	ReleaseFaults = Need{Role: OnCall, Verb: "patch", Resource: "hosts.fettle.dev"}
+	// Evict is the eviction of a pod.
+	Evict = Need{Role: Edit, Verb: "create", Resource: "pods/eviction", Namespace: "default"}
 	// AgentPod is a command in the pod of an agent.
 	AgentPod = Need{Role: Operator, Verb: "create", Resource: "pods/exec", Namespace: fettlev1alpha1.InstallNamespace}
 )

@@ -162,7 +162,7 @@ func (o *outage) addRepairs(s *Status, hints fleet.Hints) {
 	}
 	s.Expected = append(s.Expected, o.maintenanceProblems(draining, hints)...)
 	s.Expected = append(s.Expected, o.finishingJobs(open, hints)...)
-	s.Problems = append(s.Problems, slices.Concat(keptJobs(o.Objects, hints), unnamedJobs(o.Objects, hints), o.maintenanceProblems(others, hints), windowProblems(o.Objects, hints))...)
+	s.Problems = append(s.Problems, slices.Concat(keptJobs(o.Objects, hints), endlessPods(o.Objects, hints), o.maintenanceProblems(others, hints), windowProblems(o.Objects, hints))...)
 	s.Problems = append(s.Problems, expiredRequests(o.Objects, hints)...)
 }
 

@@ -94,8 +94,8 @@ func (e *nodeExplainer) actPassJobs(m *fettlev1alpha1.Maintenance) {
 	}
 	if maintenance.FinishesJobs(m) {
 		e.act("The rule has finishJobs, so the repair waits without a time limit and evicts no sound job", "")
-		if m.Spec.PodNonInterruptLabels == nil && e.JobSelector() == nil {
-			e.act("It waits for all pods but those of Deployments and DaemonSets. To select the jobs, set podNonInterruptLabels", e.jobsCommand(m))
+		if m.Spec.PodNonInterruptLabels == nil && !e.JobSelector().Protects() {
+			e.act("It waits for all pods but services. To select the jobs, set podNonInterruptLabels", e.jobsCommand(m))
 		}
 	}
 	if repair.AwaitsSoundJobs(m) {

@@ -186,9 +186,9 @@ func (e *explainer) explainAdmitted(nw *nodewrightv1alpha1.NodeWright, w *fleet.
 				break
 			}
 			e.act("Wait for the protected pod to finish", e.hints.Kubectl("get", "pod", "-n", b.Namespace, b.Name, "--watch"))
-			e.offer(rankFallback, "If its work may be lost, delete it", e.hints.Kubectl("delete", "pod", "-n", b.Namespace, b.Name))
+			e.offer(rankFallback, "If its work may be lost, evict it", e.hints.Evict(b.Namespace+"/"+b.Name))
 		case eviction.UnmanagedPod, eviction.EmptyDirData:
-			e.act("If the pod and its data may be lost, delete it", e.hints.Kubectl("delete", "pod", "-n", b.Namespace, b.Name))
+			e.act("If the pod and its data may be lost, evict it", e.hints.Evict(b.Namespace+"/"+b.Name))
 		default:
 			e.act("Make the budget allow an eviction: repair or add replicas, or change the budget", e.hints.Kubectl("get", "poddisruptionbudgets", "-n", b.Namespace))
 		}

@@ -29,9 +29,13 @@ func (e *nodeExplainer) explainWorkloads() {
 // explainCrashedPods names the pods that the kubelet restarts on a faulty GPU.
 func (e *nodeExplainer) explainCrashedPods() {
 	for _, hit := range gpupods.CrashedPods(gpupods.Hits(e.node, e.host, e.NodePods.Pods)) {
-		e.link("pod", fleet.QualifiedName(hit.Pod), "", "has crashed on its faulty GPU; a repair policy evicts it, unless a PodDisruptionBudget, its mode, a pause or a storm prevents that")
+		state := "has crashed on its faulty GPU"
+		if hit.Link == gpupods.Stuck {
+			state = "is stuck in the GPU driver"
+		}
+		e.link("pod", fleet.QualifiedName(hit.Pod), "", "%s; a repair policy evicts it, unless a PodDisruptionBudget, its mode, a pause or a storm prevents that", state)
 		if !e.summary.TakesPods {
-			e.act("Only a new pod gets another GPU; to replace the crashed one now", e.hints.Kubectl("delete", "pod", "-n", hit.Pod.Namespace, hit.Pod.Name))
+			e.act("Only a new pod gets another GPU; to replace this one now, past its PodDisruptionBudget", e.hints.Kubectl("delete", "pod", "-n", hit.Pod.Namespace, hit.Pod.Name))
 		}
 	}
 }

@@ -163,7 +163,23 @@ func (e *memoryEvaluator) evaluate(devices []protocol.Device, now time.Time) hea
 	if fault, found := firstFault(memoryReasons, faults); found {
 		return fault
 	}
+	var unread []string
+	for _, d := range devices {
+		if hides, _ := HidesRows(d); hides {
+			unread = append(unread, d.PCI)
+		}
+	}
+	if len(unread) > 0 {
+		return probes.OK("no GPU reports a memory fault; the remapped rows of GPU %s were not read, as under MIG, so gpu-xid reports them", joinSorted(unread))
+	}
 	return probes.OK("no GPU has a memory fault")
+}
+
+// HidesRows reports whether NVML has neither the remapped rows nor the retired pages of a GPU, as under MIG. known is false if a call
+// has failed.
+func HidesRows(d protocol.Device) (hides, known bool) {
+	known = findFailure(d, "nvmlDeviceGetRemappedRows", "nvmlDeviceGetRetiredPages") == nil
+	return known && d.RemappedRows == nil && d.RetirementPending == nil, known
 }
 
 // notReporting returns the addresses whose GPU is not among devices, or does not report a value.

@@ -14,6 +14,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/host/nvidia"
 	"github.com/fettle-dev/fettle/internal/host/nvidia/protocol"
 	"github.com/fettle-dev/fettle/internal/probes"
+	"github.com/fettle-dev/fettle/internal/probes/baselines"
 	"github.com/fettle-dev/fettle/internal/reasons"
 )
 
@@ -97,11 +98,12 @@ var NVML = probes.Define(probes.Kind{
 	if env.NVIDIA != nil {
 		env.NVIDIA.Configure(nvidia.Settings{Library: o.Library, Binary: o.Program, KillAfter: o.KillAfter})
 	}
-	return nvmlProbe{sampler: &sampler{machine: env.NVIDIA}, NVMLOptions: o}
+	return nvmlProbe{sampler: &sampler{machine: env.NVIDIA}, baselines: env.Baselines, NVMLOptions: o}
 })
 
 type nvmlProbe struct {
 	*sampler
+	baselines *baselines.Store
 	NVMLOptions
 }
 
@@ -120,6 +122,7 @@ func (p nvmlProbe) Run(ctx context.Context) health.Result {
 	case r.Sample.Failed != nil:
 		return p.classifyFailure(r)
 	}
+	rememberMIGDevices(p.baselines, r.Sample.Devices)
 	if off := withoutPersistence(r.Sample.Devices); p.RequirePersistence && len(off) > 0 {
 		return probes.ResultFor(nvmlReasons, PersistenceModeOff, "persistence mode is off on %s", joinSorted(off)).About(off...)
 	}

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"maps"
 	"slices"
 
 	"google.golang.org/grpc"
@@ -16,12 +17,39 @@ import (
 	"github.com/fettle-dev/fettle/internal/gpunames"
 	"github.com/fettle-dev/fettle/internal/health"
 	"github.com/fettle-dev/fettle/internal/host/hostlayout"
+	"github.com/fettle-dev/fettle/internal/host/nvidia/protocol"
 	"github.com/fettle-dev/fettle/internal/host/unixgrpc"
 	"github.com/fettle-dev/fettle/internal/probes"
+	"github.com/fettle-dev/fettle/internal/probes/baselines"
 )
 
+// migBaseline has the UUID of the GPU of each MIG device. A broken GPU may no longer list its devices.
+const migBaseline = "gpu-nvml/mig"
+
+func gpusOfMIGDevices(store *baselines.Store) map[string]string {
+	var known map[string]string
+	store.Load(migBaseline, &known)
+	return known
+}
+
+// rememberMIGDevices adds the MIG devices of a sample to migBaseline.
+func rememberMIGDevices(store *baselines.Store, devices []protocol.Device) {
+	found := map[string]string{}
+	for _, d := range devices {
+		if d.MIG != nil && d.UUID != "" {
+			for _, id := range d.MIG.UUIDs {
+				found[id] = d.UUID
+			}
+		}
+	}
+	if len(found) > 0 {
+		maps.Copy(found, gpusOfMIGDevices(store))
+		store.Save(migBaseline, found)
+	}
+}
+
 // ListPods returns the pods, as NAMESPACE/NAME, to which the kubelet has assigned the GPU that each subject names. The empty subject
-// names all GPUs. A MIG device counts for its GPU only if its ID names that. It returns none on a host without a kubelet.
+// names all GPUs. A MIG device counts for its GPU. It returns none on a host without a kubelet.
 func ListPods(ctx context.Context, env probes.Env, hardware *fettlev1alpha1.HostHardware, subjects []string) (health.GPUPods, error) {
 	var response *podresourcesv1.ListPodResourcesResponse
 	socket := hostlayout.KubeletPath(env.Host, podResourcesFile)
@@ -36,11 +64,12 @@ func ListPods(ctx context.Context, env probes.Env, hardware *fettlev1alpha1.Host
 		return health.GPUPods{}, fmt.Errorf("query the kubelet on %s: %w", socket, cmp.Or(dialErr, err))
 	}
 	gpus := slices.DeleteFunc(parts.Of(hardware), func(p fettlev1alpha1.Part) bool { return p.Kind != fettlev1alpha1.PartGPU })
+	parents := gpusOfMIGDevices(env.Baselines)
 	gpuOf := func(d device) (fettlev1alpha1.Part, bool) {
 		if d.Minor >= 0 {
 			d.ID = env.NVIDIA.AddressOfMinor(d.Minor)
 		}
-		return gpuNamed(gpus, d.ID)
+		return gpuNamed(gpus, cmp.Or(parents[d.ID], d.ID))
 	}
 	onUnknownGPU := podsWith(response, func(d device) bool {
 		_, known := gpuOf(d)

@@ -2,9 +2,11 @@ package gpu_test
 
 import (
 	"context"
+	"fmt"
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"google.golang.org/grpc"
 	podresourcesv1 "k8s.io/kubelet/pkg/apis/podresources/v1"
@@ -41,6 +43,16 @@ func (k podKubelet) List(context.Context, *podresourcesv1.ListPodResourcesReques
 	return response, nil
 }
 
+func (f *fixture) serveKubelet(pods ...string) {
+	f.env.Sockets = unixgrpc.New()
+	f.t.Cleanup(f.env.Sockets.Close)
+	f.Write("/var/lib/kubelet/pod-resources/x", "")
+	server := grpc.NewServer()
+	podresourcesv1.RegisterPodResourcesListerServer(server, podKubelet{pods: pods})
+	go server.Serve(listen(f.t, filepath.Join(f.Dir, "var/lib/kubelet/pod-resources/kubelet.sock")))
+	f.t.Cleanup(server.Stop)
+}
+
 func TestListPods(t *testing.T) {
 	a := newFixture(t, fakenvml.NewDGX(t, "550.54.15"))
 	a.env.Sockets = unixgrpc.New()
@@ -60,16 +72,14 @@ func TestListPods(t *testing.T) {
 	}
 	build[gpu.DriverOptions](a, gpu.Driver, nil).expect("the minor numbers are read", "OK", "")
 	a.Remove("/proc/driver/nvidia/gpus/" + at[2])
-	a.Write("/var/lib/kubelet/pod-resources/x", "")
-	server := grpc.NewServer()
-	podresourcesv1.RegisterPodResourcesListerServer(server, podKubelet{pods: []string{
+	a.serveKubelet(
 		"whole nvidia.com/gpu GPU-0",
 		"shared nvidia.com/gpu.shared GPU-1::0",
 		"containers nvidia.com/gpu GPU-10::0 GPU-1::1 GPU-1::2",
 		"lost nvidia.com/pgpu GPU-2",
 		"gke nvidia.com/gpu nvidia2",
 		"gke-shared nvidia.com/gpu nvidia2/vgpu3",
-		"address amd.com/gpu " + at[3],
+		"address amd.com/gpu "+at[3],
 		"moved nvidia.com/gpu GPU-renumbered nvidia4",
 		"unknown nvidia.com/gpu nvidia20",
 		"mig nvidia.com/mig-1g.10gb MIG-5 MIG-GPU-0/1/0",
@@ -80,9 +90,7 @@ func TestListPods(t *testing.T) {
 		"other-driver gpu.example.com gpu-1",
 		"nic nvidia.com/hostdev 5 0000:ff:00.0",
 		"cpu none",
-	}})
-	go server.Serve(listen(t, filepath.Join(a.Dir, "var/lib/kubelet/pod-resources/kubelet.sock")))
-	t.Cleanup(server.Stop)
+	)
 	for subject, want := range map[string]string{
 		at[0]: "n/whole n/claim", "GPU-0": "n/whole n/claim", at[1]: "n/shared n/containers", at[2]: "n/lost n/gke n/gke-shared n/claim", at[3]: "n/address",
 		at[4]: "", at[5]: "n/gke-mig n/mig-claim", at[6]: "",
@@ -107,16 +115,39 @@ func TestPodsComplete(t *testing.T) {
 	} {
 		t.Run(strings.Fields(pod)[0], func(t *testing.T) {
 			a := newFixture(t, fakenvml.NewDGX(t, "550.54.15"))
-			a.env.Sockets = unixgrpc.New()
-			t.Cleanup(a.env.Sockets.Close)
-			a.Write("/var/lib/kubelet/pod-resources/x", "")
-			server := grpc.NewServer()
-			podresourcesv1.RegisterPodResourcesListerServer(server, podKubelet{pods: []string{pod}})
-			go server.Serve(listen(t, filepath.Join(a.Dir, "var/lib/kubelet/pod-resources/kubelet.sock")))
-			t.Cleanup(server.Stop)
+			a.serveKubelet(pod)
 			if got, err := gpu.ListPods(t.Context(), a.env, hardware, []string{"GPU-0"}); got.Complete != want || err != nil {
 				t.Errorf("got %+v, %v", got, err)
 			}
 		})
 	}
+}
+
+func TestPodsOfMIGDevices(t *testing.T) {
+	a := newNVMLFixture(t, 550)
+	file := filepath.Join(t.TempDir(), "baselines.json")
+	a.restartAgent(file, "boot")
+	a.setScenario("0.mig 1", "0.part.0 3g.40gb", "0.part.1 3g.40gb", "1.mig 1", "1.part.0 7g.80gb")
+	a.nvmlCheck(time.Minute).expect("before the fault", "OK", "")
+	a.setScenario("0.nvmlDeviceGetUUID 15", "1.mig 1", "1.part.0 7g.80gb")
+	a.restartAgent(file, "boot")
+	defer a.env.Baselines.Close()
+	a.nvmlCheck(time.Minute).Run(t.Context())
+
+	const uuid = "-00000000-0000-0000-%04d-%012d"
+	at := fakenvml.EightGPUs
+	hardware := &fettlev1alpha1.HostHardware{GPUs: []fettlev1alpha1.DeviceGroup{{Devices: []fettlev1alpha1.HostDevice{
+		{Address: at[0], UUID: fmt.Sprintf("GPU"+uuid, 0, 0)}, {Address: at[1], UUID: fmt.Sprintf("GPU"+uuid, 0, 1)},
+	}}}}
+	a.serveKubelet(fmt.Sprintf("a nvidia.com/mig-3g.40gb MIG"+uuid, 0, 0), fmt.Sprintf("b nvidia.com/gpu MIG"+uuid+"::2", 1, 0), fmt.Sprintf("c nvidia.com/gpu MIG"+uuid, 0, 1))
+	got, err := gpu.ListPods(t.Context(), a.env, hardware, at[:1])
+	if pods := strings.Join(got.ByPart[at[0]], " "); pods != "n/a n/b" || !got.Complete || err != nil {
+		t.Errorf("got %+v, %v", got, err)
+	}
+}
+
+func TestMemoryCheckStatesThatItHasNotReadTheRows(t *testing.T) {
+	a := newNVMLFixture(t, 550)
+	a.setScenario("0.mig 1", "0.nvmlDeviceGetRemappedRows 3")
+	build[gpu.MemoryOptions](a.fixture, gpu.Memory, nil).expect("under MIG", "OK", "rows of GPU "+fakenvml.EightGPUs[0]+" were not read")
 }

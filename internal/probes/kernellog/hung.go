@@ -53,14 +53,23 @@ func tasksOf(f tally.Fault) (tasks []task) {
 
 // isBlocked reports whether the task is in state D, or its state cannot be read.
 func (t task) isBlocked(host *hostfs.Root) bool {
+	state, exists := t.state(host)
+	return exists && (state == "D" || state == "")
+}
+
+// state returns the letter of the task's state, or "" if that cannot be read.
+func (t task) state(host *hostfs.Root) (_ string, exists bool) {
 	content, err := host.ReadFile("/proc/" + t.id + "/stat")
 	if err != nil {
-		// Only a task that has exited is known not to be blocked.
-		return !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, syscall.ESRCH)
+		return "", !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, syscall.ESRCH)
 	}
 	// The name in proc_pid_stat(5) may be longer than in the log, and may contain any character.
 	stat, named := strings.CutPrefix(string(content), t.id+" ("+t.name)
-	return named && strings.HasPrefix(stat[strings.LastIndexByte(stat, ')')+1:], " D ")
+	fields := strings.SplitN(stat[strings.LastIndexByte(stat, ')')+1:], " ", 3)
+	if !named || len(fields) < 3 || fields[0] != "" || fields[1] == "" {
+		return "", false
+	}
+	return fields[1], true
 }
 
 // driverDaemons has the tasks of NVIDIA's driver, as the kernel truncates their names. The GPU Operator runs them in a pod.

@@ -14,13 +14,16 @@ import (
 // networkFrame names the rule for a stack frame in a network filesystem. It is never reported.
 const networkFrame = "NetworkFilesystemFrame"
 
+// networkModules has the start of the name of each network filesystem's module, as a stack frame shows it.
+var networkModules = []string{" [nfs", " [sunrpc", " [lustre", " [ptlrpc", " [ceph", " [libceph", " [rbd", " [cifs", " [mmfs", " [beegfs", " [wekafs"}
+
 // hangCauseRules match evidence that tasks wait for a server.
 var hangCauseRules = []tally.Rule{
 	nfsAndSMBRule,
 	lustreRule,
 	{
 		// The kernel can report a hung task before the server, or without it. Frames that start with "?" are stale.
-		Reason: networkFrame, Texts: []string{" [nfs", " [sunrpc", " [lustre", " [ptlrpc", " [ceph", " [libceph", " [rbd", " [cifs", " [mmfs", " [beegfs", " [wekafs"},
+		Reason: networkFrame, Texts: networkModules,
 		Pattern: tally.NewPattern(`^\s*[\w.]+\+0x[0-9a-f]+/0x[0-9a-f]+ \[`),
 	},
 }

@@ -16,6 +16,7 @@ import (
 
 // Reasons reported by the kernel-log check.
 const (
+	DriverStuck      = "GPUDriverStuck"
 	Oops             = "KernelOops"
 	Panic            = "KernelPanic"
 	HostCrashed      = "HostCrashed"
@@ -38,6 +39,7 @@ const (
 
 // kernelReasons is part of the public API.
 var kernelReasons = reasons.Table{
+	{Name: DriverStuck, Severity: reasons.Fatal, Class: reasons.NotHardware, Closes: true, Lasts: reasons.UntilReboot, Description: "the kernel has reported a hung task or a locked CPU in NVIDIA's driver, and it is still stuck five minutes later; the task cannot be killed", Diagnosis: "save the task's stack trace from the kernel log for NVIDIA, and search the log for NVRM and Xid", Remedy: reasons.Reboot("reboot the host")},
 	{Name: Oops, Severity: reasons.Fatal, Class: reasons.NotHardware, Closes: true, Lasts: reasons.UntilReboot, Description: "the kernel hit an internal error and killed the running task; locks and resources held by that task are never released", Diagnosis: "save the kernel log for the maintainers of the kernel or of the module named in it", Remedy: reasons.Reboot("reboot the host")},
 	{Name: Panic, Severity: reasons.Fatal, Class: reasons.NotHardware, StaysOpen: "a running host cannot have it", Description: "the kernel stopped the host; only a saved log can show this", Action: "read the messages before the panic for its cause, and check the BMC's event log"},
 	{Name: HostCrashed, Severity: reasons.Degraded, Class: reasons.ForInformation, Description: "the host has started within the last hour, after a panic, a reset or a loss of power", Diagnosis: "read the end of the previous boot's log (journalctl --boot=-1 --dmesg), /sys/fs/pstore and the BMC's event log", Action: "have the host inspected if this happens again"},
@@ -182,8 +184,8 @@ type ProcessesOption struct {
 var Kernel = probes.Define(probes.Kind{
 	Name:        "kernel-log",
 	Condition:   "fettle.dev/KernelReady",
-	Description: "Watches the kernel log for oopses, lockups, hung tasks, out-of-memory kills and hardware errors. Reports a crash after the next boot.",
-	Reads:       "/dev/kmsg, or syslog(2) if that is not accessible; the state in /proc of tasks reported as hung",
+	Description: "Watches the kernel log for oopses, lockups, hung tasks, a stuck GPU driver, out-of-memory kills and hardware errors. Reports a crash after the next boot.",
+	Reads:       "/dev/kmsg, or syslog(2) if that is not accessible; the state and the cgroup in /proc of tasks reported as hung or locked",
 	Needs:       "CAP_SYSLOG",
 	Costs:       "one search per log record, in a reader shared by all checks",
 	Reasons:     kernelReasons,
@@ -197,7 +199,7 @@ func newKernelProbe(env probes.Env, o ProcessesOption) probes.Probe {
 	log := NewLog(env.KernelLog, "kernel-log", kernelRules, o.FromProcesses)
 	causes := NewLog(env.KernelLog, "kernel-log", hangCauseRules, o.FromProcesses)
 	hangs := &criticalHangs{host: env.Host, servers: fileServers{log: causes, host: env.Host}, finished: map[string]time.Duration{}}
-	return kernelProbe{causes: causes, baselines: env.Baselines, builtInProbe: builtInProbe{
+	return kernelProbe{causes: causes, driver: newDriverHangs(env, o.FromProcesses), baselines: env.Baselines, builtInProbe: builtInProbe{
 		Log: log, table: kernelReasons, rules: kernelRules, overrunReason: Overrun,
 		review: func(faults []tally.Fault, now time.Duration) []tally.Fault {
 			faults = append(faults, stillHungTasks(log, env.Host, now)...)
@@ -211,6 +213,7 @@ func newKernelProbe(env probes.Env, o ProcessesOption) probes.Probe {
 type kernelProbe struct {
 	builtInProbe
 	causes    *Log
+	driver    *driverHangs
 	baselines *baselines.Store
 }
 
@@ -218,18 +221,20 @@ type kernelProbe struct {
 func (p kernelProbe) Watch(ctx context.Context, trigger func()) {
 	var wg sync.WaitGroup
 	wg.Go(func() { p.causes.Watch(ctx, nil) })
+	wg.Go(func() { p.driver.Watch(ctx) })
 	p.Log.Watch(ctx, trigger)
 	wg.Wait()
 }
 
 func (p kernelProbe) Run(ctx context.Context) health.Result {
 	if p.log != nil {
-		p.follow() // so that one pass over the log serves both sets of rules
+		p.follow() // so that one pass over the log serves all followers
+		p.driver.follow()
 	}
 	if _, _, _, failure := p.causes.ActiveFaults(ctx); failure != nil {
 		return *failure
 	}
-	return health.Worst(p.builtInProbe.Run(ctx), recentCrash(p.baselines, time.Now()))
+	return health.Worst(p.driver.Run(ctx), p.builtInProbe.Run(ctx), recentCrash(p.baselines, time.Now()))
 }
 
 // builtInProbe is a kernel log probe whose rules are compiled into the agent.

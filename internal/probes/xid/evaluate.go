@@ -49,6 +49,9 @@ func (r Rule) interpret(fault tally.Fault, builtin bool) finding {
 	if !ok || !builtin {
 		return f
 	}
+	if !r.Switch && (e.code == codeRemapPending || e.code == codeRemapFailed) {
+		f.remap = e.code
+	}
 	f.followsDriver = r.followsDriver(e.code)
 	f.requested = e.requestedAction()
 	if f.requested != nil {

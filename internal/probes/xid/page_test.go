@@ -25,6 +25,8 @@ once it is turned on. If a reboot does not cure a fault, the node gets a ticket.
 For the reasons marked with *, the [driver's recovery action](check-behavior.md#xid-errors) decides if there is one. It has the reasons of
 Xid 154. "None" excuses one error, and a second on that GPU within a day is ` + "`XidResetAdvised`" + `.
 
+NVML has no remapped rows for a GPU under MIG. There, Xid 63 is ` + "`RowRemapPending`" + `, and Xid 64 is ` + "`XidFatal`" + `, which outlasts a reboot.
+
 | Code | Meaning | Details | Reason | Class | Repair |
 |---|---|---|---|---|---|
 `

@@ -26,18 +26,20 @@ type finding struct {
 	hostRequests bool
 	// isRepeat is true for a finding of repeatRules.
 	isRepeat bool
+	// remap is the code of a built-in rule for the remapping of a row, or 0.
+	remap int
 }
 
 // class is empty if the GPU needs no recovery.
 func (f finding) class() reasons.Class { return xidReasons.Find(f.reason).Class }
 
 func (f finding) needsReset() bool {
-	return slices.Contains([]string{ResetRequired, gpu.GPUNeedsDrainAndReset, ResetAdvised}, f.reason)
+	return slices.Contains([]string{ResetRequired, gpu.GPUNeedsDrainAndReset, gpu.RowRemapPending, ResetAdvised}, f.reason)
 }
 
 // wearCodes report memory or processing units that are faulty or wait for a spare. That holds whatever the recovery
 // action is.
-var wearCodes = []int{64, 156, 160, 168, 177}
+var wearCodes = []int{codeRemapPending, codeRemapFailed, 156, 160, 168, 177}
 
 // followsDriver reports whether a built-in rule only estimates the recovery action of a GPU.
 func (r Rule) followsDriver(code int) bool {

@@ -24,16 +24,20 @@ type actionSampler struct {
 	noticedAt time.Time
 	// hostRequests is the result of gpu.HostRequestsReboot for the last sample.
 	hostRequests bool
+	// hidesRows has the result of gpu.HidesRows by PCI address.
+	hidesRows map[string]bool
 }
 
 func newActionSampler(env probes.Env) *actionSampler {
-	s := &actionSampler{env: env, actions: sampledActions{}}
+	s := &actionSampler{env: env, actions: sampledActions{}, hidesRows: map[string]bool{}}
+	s.env.Baselines.Load(rowsBaseline, &s.hidesRows)
 	s.env.Baselines.Load(actionsBaseline, &s.actions)
 	return s
 }
 
-// revise returns the findings with the reasons that NVML's recovery actions imply.
+// revise returns the findings with the reasons that NVML's rows and recovery actions imply.
 func (s *actionSampler) revise(ctx context.Context, findings []finding) []finding {
+	findings = s.reviseRemaps(ctx, findings)
 	for _, f := range findings {
 		if f.followsDriver && f.Last > s.latest {
 			s.latest = f.Last
@@ -61,6 +65,7 @@ func (s *actionSampler) sample(ctx context.Context) {
 	}
 	s.env.NVIDIA.ExpectReset(checkName, true) // this sample must not keep the GPUs open
 	reading := s.env.NVIDIA.SampleAfter(ctx, s.noticedAt, maxSampleAge)
+	s.noteRows(&reading.Sample)
 	if s.hostRequests = gpu.HostRequestsReboot(reading.Sample, s.env); s.hostRequests {
 		return // it would make a fault of every error that the GPUs had recovered from
 	}

@@ -38,6 +38,7 @@ var xidReasons = reasons.Table{
 	{Name: ResetRequired, Severity: reasons.Fatal, Class: reasons.Broken, Lasts: reasons.UntilReboot, Description: "the driver logged a GPU or NVSwitch error that requires a reset", Remedy: reasons.Reset("drain the node, then reboot or reset the GPU (nvidia-smi --gpu-reset -i ADDRESS; for an NVSwitch, reset all GPUs together); " + recordResetAdvice), Action: "test or replace the device"},
 	gpu.Recovery.Reasons.Find(gpu.GPUNeedsDrainAndReset),
 	{Name: ReplaceAdvised, Severity: reasons.Degraded, Class: reasons.NeedsService, OutlivesReboot: true, Description: "a GPU still works, but has a faulty unit that no reset repairs", Diagnosis: "look up the code in NVIDIA's Xid catalog", Action: "test or replace the GPU"},
+	gpu.Memory.Reasons.Find(gpu.RowRemapPending),
 	{Name: ResetAdvised, Severity: reasons.Degraded, Class: reasons.NeedsService, Lasts: reasons.UntilReboot, Description: "a GPU or NVSwitch still works but should be reset, or a GPU has had repeated errors", Remedy: reasons.Reset("schedule a drain of the node, then reboot or reset the GPU; " + recordResetAdvice), Action: "test or replace the device"},
 	{Name: LinkDetectionFailed, Severity: reasons.Degraded, Class: reasons.NeedsService, HangsJobs: true, Driver: reasons.DriverStarting, Description: "the driver repeatedly failed to detect the peers of a GPU's NVLinks, so multi-GPU workloads may hang", Diagnosis: "check the fabric manager's log", Remedy: reasons.Reboot("drain the node and reset all GPUs or reboot"), Action: "inspect the GPU's NVLinks and the NVSwitches"},
 	gpu.Recovery.Reasons.Find(gpu.IMEXNeedsRecovery),
@@ -106,6 +107,9 @@ func (p *xidProbe) follow() {
 	p.once.Do(func() {
 		if p.Shipped {
 			p.policy, _ = loadBuiltinPolicy() // a test verifies that it parses
+		}
+		if !p.env.KernelLog.IsReplay() {
+			p.policy = p.policy.countingRemaps()
 		}
 		p.policy = p.policy.withOverrides(p.Rules).split()
 		rules := p.policy.rules()

@@ -197,6 +197,10 @@ int nvmlDeviceGetPowerUsage(device *d, unsigned *milliwatts) {
 int nvmlDeviceGetUUID(device *d, char *uuid, unsigned length) {
 	char made[64];
 	ENTER(d);
+	if (d->part >= 0) {
+		snprintf(made, sizeof made, "MIG-00000000-0000-0000-%04d-%012d", d->part, d->index);
+		return text(made, uuid, length);
+	}
 	snprintf(made, sizeof made, "GPU-00000000-0000-0000-0000-%012d", d->index);
 	return text(of(d, "uuid") ? of(d, "uuid") : made, uuid, length);
 }

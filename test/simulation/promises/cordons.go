@@ -30,7 +30,7 @@ func (cordons) observe(h *history, e event, fail failFunc) {
 			return p.Spec.NodeName == e.node && isJob(p) && !isStuck
 		}
 		isBusy := func(s *state) bool {
-			passesStuckPods := isRepair(e.work) && !anyOf(s.pods, canEnd)
+			passesStuckPods := !anyOf(s.pods, canEnd)
 			return !s.machines[e.node].Has(Dead) && s.waitsForPods(e.work) && !passesStuckPods
 		}
 		if e.whenIdle && h.surely(isBusy) && !h.continues(e.work) {

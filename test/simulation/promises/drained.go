@@ -65,7 +65,7 @@ func mayStay(h *history, w work, pod *corev1.Pod, reboots bool) bool {
 		return !anyOf(s.nodes, func(n *corev1.Node) bool { return n.Name != w.node && TakesPods(n) })
 	}
 	switch {
-	case metav1.GetControllerOf(pod).Kind == "DaemonSet":
+	case isOwnedBy(pod, "DaemonSet"):
 		return true
 	case tolerant && !pod.CreationTimestamp.Time.Before(w.started): // a replacement
 		return true
@@ -78,13 +78,20 @@ func mayStay(h *history, w work, pod *corev1.Pod, reboots bool) bool {
 	}
 	pastGracePeriod := pod.DeletionTimestamp != nil && time.Now().After(pod.DeletionTimestamp.Time)
 	lostPower := h.ever(pod.CreationTimestamp.Time, func(s *state) bool { return s.machines[w.node].Has(Dead) })
-	return pastGracePeriod && (w.policy != "" || lostPower || reboots && isStuckOnBrokenNode(h, pod))
+	return pastGracePeriod && (w.policy != "" || lostPower || reboots && time.Since(pod.DeletionTimestamp.Time) > stuckPodTime)
 }
 
-// isStuckOnBrokenNode reports whether a terminating pod has had five more minutes on a node that is not Ready.
-func isStuckOnBrokenNode(h *history, pod *corev1.Pod) bool {
-	passedAt := pod.DeletionTimestamp.Add(5 * time.Minute)
-	return time.Now().After(passedAt) && h.ever(passedAt.Add(-lag), func(s *state) bool { return !IsReady(s.node(pod.Spec.NodeName)) })
+// userOfStorage names a pod that may still need the storage pods of a node, or returns "". A drain can leave those with a toleration,
+// those of kube-system, and those past their grace period.
+func userOfStorage(h *history, node string) string {
+	for name, pod := range h.now().pods {
+		isStuck := pod.DeletionTimestamp != nil && time.Now().After(pod.DeletionTimestamp.Time)
+		mayStay := IsStorage(pod) || isStuck || len(pod.Spec.Tolerations) > 0 || pod.Namespace == metav1.NamespaceSystem
+		if pod.Spec.NodeName == node && !mayStay && h.surely(func(s *state) bool { return s.pods[name] != nil }) {
+			return name
+		}
+	}
+	return ""
 }
 
 func checkRemoval(h *history, pod *corev1.Pod, verb string, fail failFunc) {
@@ -93,6 +100,8 @@ func checkRemoval(h *history, pod *corev1.Pod, verb string, fail failFunc) {
 	switch {
 	case verb == "delete":
 		fail(node, "pod %s was deleted, which overrides its PodDisruptionBudget", pod.Name)
+	case IsStorage(pod) && userOfStorage(h, node) != "":
+		fail(node, "the storage pod %s was evicted before pod %s had gone", pod.Name, userOfStorage(h, node))
 	case h.mayEvictCrashed(pod):
 	case pod.Labels["app"] == ProtectedApp && !h.possibly(unprotected) && len(h.brokenFaults(node)) == 0:
 		fail(node, "the protected pod %s was evicted", pod.Name)

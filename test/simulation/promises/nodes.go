@@ -111,7 +111,14 @@ func (s *state) runsJob(node string) bool {
 	return anyOf(s.pods, func(p *corev1.Pod) bool { return p.Spec.NodeName == node && isJob(p) })
 }
 
-func isJob(p *corev1.Pod) bool { return p.OwnerReferences[0].Kind == "Job" }
+func isJob(p *corev1.Pod) bool { return isOwnedBy(p, "Job") }
+
+func isOwnedBy(p *corev1.Pod, kind string) bool {
+	return len(p.OwnerReferences) > 0 && p.OwnerReferences[0].Kind == kind
+}
+
+// IsStorage reports whether a pod is a storage daemon or a mount pod.
+func IsStorage(p *corev1.Pod) bool { return p.Labels["app"] == "storage" || p.Labels["app"] == "mount" }
 
 func (s *state) inQuarantine(node string) bool {
 	return anyOf(s.maintenances, func(m *fettlev1alpha1.Maintenance) bool { return m.Spec.NodeName == node && m.Quarantines() })

@@ -21,7 +21,7 @@ const (
 	bootTime = 15 * time.Minute
 	// policyRestoreTime is how long a restored repair may wait for the restore of its policy.
 	policyRestoreTime = 10 * time.Minute
-	// stuckPodTime is how long after its grace period a pod may delay a repair.
+	// stuckPodTime is how long after its grace period a pod may delay a reboot.
 	stuckPodTime = 5 * time.Minute
 )
 
@@ -127,7 +127,7 @@ func (s *state) waitsForStuckPods(m *fettlev1alpha1.Maintenance) bool {
 	}
 	var running, terminating bool
 	for _, pod := range s.pods {
-		if pod.Spec.NodeName == m.Spec.NodeName && metav1.GetControllerOf(pod).Kind != "DaemonSet" {
+		if pod.Spec.NodeName == m.Spec.NodeName && !isOwnedBy(pod, "DaemonSet") && !IsStorage(pod) {
 			running = running || pod.DeletionTimestamp == nil
 			terminating = terminating || pod.DeletionTimestamp != nil
 		}

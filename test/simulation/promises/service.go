@@ -6,7 +6,6 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	apimeta "k8s.io/apimachinery/pkg/api/meta"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 )
@@ -81,7 +80,7 @@ func isSafe(m *fettlev1alpha1.Maintenance) bool {
 
 func (s *state) runsPods(node string) bool {
 	return anyOf(s.pods, func(p *corev1.Pod) bool {
-		return p.Spec.NodeName == node && metav1.GetControllerOf(p).Kind != "DaemonSet"
+		return p.Spec.NodeName == node && !isOwnedBy(p, "DaemonSet")
 	})
 }
 

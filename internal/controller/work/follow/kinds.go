@@ -67,7 +67,7 @@ func trimPod(pod *corev1.Pod) corev1.Pod {
 		metav1.SetMetaDataAnnotation(&pod.ObjectMeta, corev1.MirrorPodAnnotationKey, mirror)
 	}
 	pod.Spec.Affinity = nil
-	pod.Spec.Volumes = only(pod.Spec.Volumes, func(v corev1.Volume) bool { return v.EmptyDir != nil })
+	pod.Spec.Volumes = append(only(pod.Spec.Volumes, func(v corev1.Volume) bool { return v.EmptyDir != nil }), only(pod.Spec.Volumes, eviction.UsesDriver)...)
 	for _, containers := range [][]corev1.Container{pod.Spec.InitContainers, pod.Spec.Containers} {
 		for i := range containers {
 			c := &containers[i]

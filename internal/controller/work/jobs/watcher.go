@@ -10,6 +10,7 @@ import (
 	"k8s.io/apimachinery/pkg/labels"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	"github.com/fettle-dev/fettle/internal/decide/eviction"
 	"github.com/fettle-dev/fettle/internal/decide/view"
 )
 
@@ -43,7 +44,7 @@ func (w *Watcher) Find(ctx context.Context, selector labels.Selector) view.Jobs 
 	if w.watches == nil {
 		w.watches = map[string]*podWatch{}
 	}
-	key := selector.String()
+	key := eviction.Key(selector)
 	if w.watches[key] == nil {
 		w.watches[key] = startPodWatch(ctx, w, selector)
 	}

@@ -256,4 +256,6 @@ type MIG struct {
 	Pending bool `json:"pending"`
 	// Profiles lists the profiles of the GPU's MIG devices, for example 1g.10gb.
 	Profiles []string `json:"profiles,omitempty"`
+	// UUIDs lists the IDs under which a device plugin offers them.
+	UUIDs []string `json:"uuids,omitempty"`
 }

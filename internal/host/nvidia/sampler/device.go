@@ -238,10 +238,15 @@ func (r *deviceReader) readMIG() {
 	}
 	for i := range most {
 		var part nvml.Device
-		var name string
-		if r.try(func() (ret nvml.Return) { part, ret = r.handle.GetMigDeviceHandleByIndex(i); return ret }, "nvmlDeviceGetMigDeviceHandleByIndex") &&
-			r.try(func() (ret nvml.Return) { name, ret = part.GetName(); return ret }, "nvmlDeviceGetName") {
+		if !r.try(func() (ret nvml.Return) { part, ret = r.handle.GetMigDeviceHandleByIndex(i); return ret }, "nvmlDeviceGetMigDeviceHandleByIndex") {
+			continue
+		}
+		var name, uuid string
+		if r.try(func() (ret nvml.Return) { name, ret = part.GetName(); return ret }, "nvmlDeviceGetName") {
 			r.MIG.Profiles = append(r.MIG.Profiles, profileOf(name))
+		}
+		if r.tryOptional(func() (ret nvml.Return) { uuid, ret = part.GetUUID(); return ret }, "nvmlDeviceGetUUID") {
+			r.MIG.UUIDs = append(r.MIG.UUIDs, uuid)
 		}
 	}
 }

@@ -431,6 +431,67 @@ spec:
                 maxItems: 16
                 type: array
                 x-kubernetes-list-type: atomic
+              servicePods:
+                description: |-
+                  servicePods selects pods that never end by themselves, and that Fettle would otherwise take for jobs. Work does not wait for them,
+                  and a drain evicts them within their PodDisruptionBudgets. A selector that protects a pod has precedence. While an entry is invalid,
+                  every pod is protected.
+                items:
+                  description: |-
+                    A label selector is a label query over a set of resources. The result of matchLabels and
+                    matchExpressions are ANDed. An empty label selector matches all objects. A null
+                    label selector matches no objects.
+                  properties:
+                    matchExpressions:
+                      description: matchExpressions is a list of label selector requirements.
+                        The requirements are ANDed.
+                      items:
+                        description: |-
+                          A label selector requirement is a selector that contains values, a key, and an operator that
+                          relates the key and values.
+                        properties:
+                          key:
+                            description: key is the label key that the selector applies
+                              to.
+                            type: string
+                          operator:
+                            description: |-
+                              operator represents a key's relationship to a set of values.
+                              Valid operators are In, NotIn, Exists and DoesNotExist.
+                            type: string
+                          values:
+                            description: |-
+                              values is an array of string values. If the operator is In or NotIn,
+                              the values array must be non-empty. If the operator is Exists or DoesNotExist,
+                              the values array must be empty. This array is replaced during a strategic
+                              merge patch.
+                            items:
+                              type: string
+                            type: array
+                            x-kubernetes-list-type: atomic
+                        required:
+                        - key
+                        - operator
+                        type: object
+                      type: array
+                      x-kubernetes-list-type: atomic
+                    matchLabels:
+                      additionalProperties:
+                        type: string
+                      description: |-
+                        matchLabels is a map of {key,value} pairs. A single {key,value} in the matchLabels
+                        map is equivalent to an element of matchExpressions, whose key field is "key", the
+                        operator is "In", and the values array contains only "value". The requirements are ANDed.
+                      type: object
+                  type: object
+                  x-kubernetes-map-type: atomic
+                  x-kubernetes-validations:
+                  - message: set matchLabels or matchExpressions, or remove this entry
+                    rule: has(self.matchLabels) && size(self.matchLabels) > 0 || has(self.matchExpressions)
+                      && size(self.matchExpressions) > 0
+                maxItems: 16
+                type: array
+                x-kubernetes-list-type: atomic
               silence:
                 description: silence limits how many silent agents the controller
                   acts on.

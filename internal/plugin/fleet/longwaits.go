@@ -5,23 +5,28 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 	"time"
+
+	"k8s.io/apimachinery/pkg/labels"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/decide/drains"
 	"github.com/fettle-dev/fettle/internal/decide/eviction"
-	"github.com/fettle-dev/fettle/internal/decide/faults"
 	"github.com/fettle-dev/fettle/internal/decide/maintenance"
 	"github.com/fettle-dev/fettle/internal/decide/nodemeta"
+	"github.com/fettle-dev/fettle/internal/decide/repair"
 	"github.com/fettle-dev/fettle/internal/decide/ticket"
 )
 
-// LongWait is work that has waited for the jobs of a node for ticket.LongWait, and lets unnamed jobs finish.
+// LongWait is work that has waited for the jobs of a node for ticket.LongWait.
 type LongWait struct {
 	Since time.Time
 	// Work is nil for a rollout.
 	Work *fettlev1alpha1.Maintenance
+	// Protected selects the pods for which it waits. The one for unnamed jobs, if any, is the last.
+	Protected []labels.Selector
+	// ListsUnnamed is false for the repair of a broken GPU, which has a ticket while it waits for the other jobs.
+	ListsUnnamed bool
 }
 
 // LongWaits returns a LongWait by node. Work that takes turns is not always admitted, but its node keeps MaintenancePlanned.
@@ -39,17 +44,36 @@ func (o *Objects) LongWaits() map[string]LongWait {
 		waits := maintenance.AwaitsProtectedPods(m) || isPlanned && !m.Finished() || m.Quarantines() && hasPodsLeft(m) && m.Status.WaitingFor == nil
 		since := maintenance.DueTime(m)
 		isLong := m.Spec.EvictAfter == nil && o.Now.Sub(since) >= ticket.LongWait
-		if _, known := all[m.Spec.NodeName]; !known && waits && isLong && drains.WaitsForUnnamedJobs(m) {
-			all[m.Spec.NodeName] = LongWait{since, m}
+		if _, known := all[m.Spec.NodeName]; !known && waits && isLong {
+			rules := drains.RulesFor(o.JobSelector(), m, repair.AwaitsSoundJobs(m))
+			all[m.Spec.NodeName] = LongWait{Since: since, Work: m, Protected: validSelectors(rules), ListsUnnamed: drains.WaitsForUnnamedJobs(m)}
 		}
 	}
 	for node, since := range planned {
 		isOpen := func(m *fettlev1alpha1.Maintenance) bool { return !m.Finished() && !maintenance.IsScheduled(m, o.Now) }
-		if _, known := all[node]; !known && o.JobSelector().NamesJobs() && !slices.ContainsFunc(o.HistoryOf(node), isOpen) {
-			all[node] = LongWait{Since: since}
+		if _, known := all[node]; !known && !slices.ContainsFunc(o.HistoryOf(node), isOpen) {
+			all[node] = LongWait{Since: since, Protected: o.protectedByRollouts(), ListsUnnamed: true}
 		}
 	}
+	maps.DeleteFunc(all, func(_ string, w LongWait) bool { return len(w.Protected) == 0 })
 	return all
+}
+
+// protectedByRollouts selects the pods for which any NodeWright waits.
+func (o *Objects) protectedByRollouts() []labels.Selector {
+	var chosen []*eviction.JobSelector
+	for i := range o.NodeWrights {
+		chosen = append(chosen, eviction.OwnJobs(&o.NodeWrights[i].Spec.PodNonInterruptLabels))
+	}
+	return validSelectors(drains.OfRollouts(o.JobSelector(), nil, chosen...))
+}
+
+// validSelectors returns none if a selector is invalid, which is a problem of its own.
+func validSelectors(rules drains.Rules) []labels.Selector {
+	if rules.Invalid != nil {
+		return nil
+	}
+	return rules.ProtectedPods
 }
 
 // loadAwaitedPods reads the pods of the nodes in LongWaits. Errors go to o.Unread.
@@ -75,28 +99,4 @@ func (w LongWait) Kind() string {
 		return "the request"
 	}
 	return "the repair"
-}
-
-// GoOnWithout returns the command that lets the work go on without the pods. An urgent request
-// takes the place of a reboot, a test or a hold. Other work would still follow it, so its pods are deleted.
-func (w LongWait) GoOnWithout(node string, pods []eviction.Remaining, hints Hints) string {
-	switch m := w.Work; {
-	case m == nil:
-	case m.Spec.Repair != nil && !m.Quarantines() && maintenance.OnlyTestsGPUs(m):
-	case m.Spec.Repair != nil && (m.Quarantines() || !maintenance.LeadsToReboot(m) && !m.Spec.WhenIdle):
-		return hints.Plugin("hold", node, "--reason="+faults.Name(maintenance.FaultOf(m)), "--urgent")
-	case m.Spec.Repair != nil:
-		return hints.Plugin("reboot", node, "--reason="+faults.Name(maintenance.FaultOf(m)), "--urgent")
-	case hints.Request(m) != "":
-		return hints.Request(m, "--urgent")
-	}
-	byNamespace := map[string][]string{}
-	for _, pod := range pods {
-		byNamespace[pod.Namespace] = append(byNamespace[pod.Namespace], pod.Name)
-	}
-	var commands []string
-	for _, namespace := range slices.Sorted(maps.Keys(byNamespace)) {
-		commands = append(commands, hints.Kubectl(append([]string{"delete", "pod", "-n", namespace}, byNamespace[namespace]...)...))
-	}
-	return strings.Join(commands, " && ")
 }
