@@ -1,6 +1,7 @@
 package scenarios
 
 import (
+	"slices"
 	"testing"
 	"time"
 
@@ -104,13 +105,23 @@ func TestBlockedDrainDelaysTheUrgentRepairOfItsNodeOnlyForAWhile(t *testing.T) {
 	t.Parallel()
 	forEachRebootingWork(t, func(p *pool, work rebootingWork) {
 		p.startSlow(2)
-		p.runOnFirstNode("job", hangsAfter(time.Second))
+		unblock := p.blockDrain(p.Name(0))
 		work.start(p, p.Name(0))
 		p.f.settle()
 		p.policy(rebootsGPUs)
 		p.breakCheck(0, gpuCheck)
 		time.Sleep(planner.StuckTime - time.Minute)
-		must.NoError(p.t, p.hasBooted(0, 0)(p.t.Context()))
+		repairHasNode := func() bool {
+			all, err := p.maintenancesOf(p.t.Context(), p.Name(0))
+			must.NoError(p.t, err)
+			return slices.ContainsFunc(all, func(m fettlev1alpha1.Maintenance) bool { return m.Spec.Repair != nil && m.Active() })
+		}
+		early := repairHasNode()
+		time.Sleep(3 * time.Minute)
+		if late := repairHasNode(); early || !late {
+			p.t.Errorf("the repair has the node before its time: %t, and after it: %t", early, late)
+		}
+		unblock()
 		p.awaitState("the repair", p.hasBooted(0, 1))
 	})
 }
