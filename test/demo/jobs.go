@@ -21,7 +21,7 @@ const jobTail = 15 * time.Second
 // jobs keeps one job running on each training node that takes pods. It stands in for the scheduler and the kubelets.
 type jobs struct {
 	client client.Client
-	// The script holds back evicted pods with mayStop, and the ends of jobs with mayFinish. It can then show each wait, however
+	// The script holds back evicted jobs with mayStop, and the ends of jobs with mayFinish. It can then show each wait, however
 	// slow this machine is.
 	mayStop     atomic.Bool
 	mayFinish   atomic.Bool
@@ -30,7 +30,7 @@ type jobs struct {
 
 func (j *jobs) run(ctx context.Context) {
 	for sleep(ctx, time.Second) == nil {
-		_ = j.reconcile(ctx) // the next round repeats what has failed
+		_ = errors.Join(j.reconcile(ctx), j.runStorage(ctx)) // the next round repeats what has failed
 	}
 }
 
@@ -42,7 +42,7 @@ func (j *jobs) reconcile(ctx context.Context) error {
 	}
 	var errs []error
 	for _, pod := range pods.Items {
-		if pod.DeletionTimestamp != nil && j.mayStop.Load() {
+		if pod.DeletionTimestamp != nil && (j.mayStop.Load() || pod.Namespace == storageName) {
 			errs = append(errs, j.client.Delete(ctx, &pod, client.GracePeriodSeconds(0)))
 		}
 	}
@@ -53,7 +53,6 @@ func (j *jobs) reconcile(ctx context.Context) error {
 		switch {
 		case takesPods(&node) && !awaitsWork(&node):
 			delete(j.closedSince, node.Name)
-			errs = append(errs, j.runStorage(ctx, node.Name, pods.Items))
 			if !runs {
 				errs = append(errs, j.start(ctx, pod))
 			}

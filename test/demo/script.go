@@ -12,7 +12,7 @@ import (
 
 var introduction = fmt.Sprintf(`
 Real:       etcd, the API server, kubectl, and Fettle's controller and plugin.
-Simulated:  %d nodes in %d racks, with their agents, GPUs, jobs, packages and
+Simulated:  %d nodes in %d racks, with their agents, GPUs, pods, packages and
             reboots. The command fettle-demo breaks and replaces their parts.
 Settings:   the shipped rules and policies, turned on, with Jobs protected
             and the load test of the GPUs. Their waits take seconds, and the
@@ -23,6 +23,7 @@ Settings:   the shipped rules and policies, turned on, with Jobs protected
 func (c *cluster) script() []step {
 	return []step{
 		c.waitStep("the repair policy", c.repairsCoverAllNodes),
+		c.waitStep("the storage pods", c.storageRuns),
 		say("The fleet is healthy. Racks a to d run training jobs."),
 		c.show("kubectl fettle status --wait"),
 

@@ -27,19 +27,31 @@ func (j *jobs) installStorage(ctx context.Context) error {
 	)
 }
 
-// runStorage gives a node that takes pods its storage daemon. The last node of each rack also has a mount pod.
-func (j *jobs) runStorage(ctx context.Context, node string, running []corev1.Pod) (err error) {
-	wanted := []*corev1.Pod{pods.New("daemon-"+node, node, pods.Longhorn)}
-	if strings.HasSuffix(node, "4") {
-		wanted = append(wanted, pods.New("mount-"+node, node, pods.Mountpoint))
-	}
-	for _, pod := range wanted {
-		pod.Namespace = storageName
-		pod.ManagedFields = nil
+// runStorage gives each node that takes pods a storage daemon. One node of each rack also has a mount pod.
+func (j *jobs) runStorage(ctx context.Context) error {
+	var nodes corev1.NodeList
+	var running corev1.PodList
+	err := errors.Join(j.client.List(ctx, &nodes), j.client.List(ctx, &running, client.InNamespace(storageName)))
+	start := func(name, node string, shape pods.Change) {
+		if slices.ContainsFunc(running.Items, func(p corev1.Pod) bool { return p.Name == name }) {
+			return
+		}
+		pod := pods.New(name, node, shape, pods.In(storageName))
+		pod.ManagedFields = nil // the API server sets them
 		pod.Spec.PriorityClassName = storageName
-		if !slices.ContainsFunc(running, func(p corev1.Pod) bool { return p.Name == pod.Name }) {
-			err = errors.Join(err, j.start(ctx, pod))
+		err = errors.Join(err, j.start(ctx, pod))
+	}
+	for _, node := range slices.DeleteFunc(nodes.Items, func(n corev1.Node) bool { return !takesPods(&n) }) {
+		start("daemon-"+node.Name, node.Name, pods.Longhorn)
+		if strings.HasSuffix(node.Name, "3") {
+			start("mount-"+node.Name, node.Name, pods.Mountpoint)
 		}
 	}
 	return err
+}
+
+func (c *cluster) storageRuns(ctx context.Context) (bool, error) {
+	var running corev1.PodList
+	err := c.client.List(ctx, &running, client.InNamespace(storageName))
+	return len(running.Items) == nodeCount+racks, err
 }

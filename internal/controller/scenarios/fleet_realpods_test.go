@@ -65,6 +65,14 @@ func TestFleetWaitsForNoStoragePod(t *testing.T) {
 		g.after(9*time.Minute, g.exists(web), g.podsAre("mount"))
 		g.within(repairTime, g.rebooted().are(0), g.closed().none(), g.podsAre())
 	})
+	for _, grace := range []time.Duration{20 * time.Minute, 28 * time.Minute} {
+		fleetSetup{gpuNodes: 4}.runAs(t, fmt.Sprint("a repair, with a grace period of ", grace), func(g *gpuFleet) {
+			g.run("mount", 0, pods.Mountpoint, endsAfter(10*time.Minute))
+			g.run("web", 0, pods.Replica, hangsAfter(grace))
+			g.failUntilReboot(lostGPU, 0)
+			g.within(40*time.Minute+repairTime, g.rebooted().are(0), g.closed().none())
+		})
+	}
 	fleetSetup{gpuNodes: 4}.runAs(t, "the repair of a node that ends no pod", func(g *gpuFleet) {
 		g.run("mount", 0, pods.Mountpoint, hangsAfter(10*time.Minute))
 		g.run("dns", 0, pods.Replica, pods.Priority(2_000_000_000), pods.WithClaim, hangsAfter(time.Minute))
@@ -142,10 +150,11 @@ func TestFleetEvictsAPodThatIsStuckInTheDriver(t *testing.T) {
 	tier.Integration(t)
 	fleetSetup{gpuNodes: 8}.run(t, func(g *gpuFleet) {
 		stuck := g.run("stuck", 0, pods.Job, pods.WithGPU, hangsAfter(time.Minute))
+		storage := g.run("storage", 0, pods.WEKA) // it is stuck too, but the other job may need it
 		g.startJobs(0)
-		g.failUntilReboot(fleet.Failure("kernel-log", "GPUDriverStuck", reasons.PodSubject(string(stuck.UID))), 0)
-		g.within(2*time.Minute, g.closed().are(0), g.podsAre("job-0"), g.workloadsAre(0, "Job default/stuck"))
-		g.after(time.Hour, g.rebooted().none(), g.podsAre("job-0"), g.tickets().are(0))
+		g.failUntilReboot(fleet.Failure("kernel-log", "GPUDriverStuck", reasons.PodSubject(string(stuck.UID)), reasons.PodSubject(string(storage.UID))), 0)
+		g.within(2*time.Minute, g.closed().are(0), g.podsAre("job-0", "storage"))
+		g.after(time.Hour, g.rebooted().none(), g.podsAre("job-0", "storage"), g.tickets().are(0))
 		g.endJobs(0)
 		g.within(repairTime, g.rebooted().are(0), g.closed().none(), g.tickets().none())
 	})

@@ -79,7 +79,7 @@ func IsJob(pod *corev1.Pod, selector labels.Selector, budgets Budgets) bool {
 func isService(pod *corev1.Pod, budgets Budgets) bool {
 	_, static := pod.Annotations[corev1.MirrorPodAnnotationKey]
 	switch owner := metav1.GetControllerOf(pod); {
-	case static, isStorage(pod), gpupods.IsReservation(pod):
+	case static, ServesOthers(pod):
 		return true
 	case owner == nil:
 		return false

@@ -174,7 +174,7 @@ func (c Config) leaving(p *Plan, pods []corev1.Pod) (all []*corev1.Pod) {
 }
 
 // onlyRebootEnds reports whether a pod has outlasted its grace period on a node that stops no pod, and is rebooted next. Later rounds
-// need not wait for it, and their delays would add up to more than a repair's timeout.
+// need not wait for it, which would delay the reboot by five minutes for each.
 func (c Config) onlyRebootEnds(pod *corev1.Pod) bool {
 	return c.NodeNotReady && !c.State.StuckBefore.IsZero() && c.State.isOverdue(pod)
 }
@@ -208,7 +208,9 @@ func (c Config) Plan(pods []corev1.Pod) Plan {
 		case blocked:
 			p.Remaining = append(p.Remaining, RemainingPod(pod, BlockedByOthers, reasonMessages[BlockedByOthers]))
 		case roundOf(pod) > current:
-			p.Remaining = append(p.Remaining, RemainingPod(pod, AfterOthers, reasonMessages[AfterOthers]))
+			remaining := RemainingPod(pod, AfterOthers, reasonMessages[AfterOthers])
+			remaining.delayed = true
+			p.Remaining = append(p.Remaining, remaining)
 		default:
 			p.Evict = append(p.Evict, pod)
 		}

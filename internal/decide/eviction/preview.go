@@ -74,6 +74,9 @@ func BlockedBy(pod *corev1.Pod, selecting []*policyv1.PodDisruptionBudget) Remai
 	if c := apimeta.FindStatusCondition(b.Status.Conditions, policyv1.DisruptionAllowedCondition); c != nil && c.Reason == policyv1.SyncFailedReason {
 		return RemainingPod(pod, PodDisruptionBudgetDeadlock, fmt.Sprintf("PodDisruptionBudget %s never allows an eviction, because Kubernetes cannot evaluate it: %s; if the pods' owner has no scale, set minAvailable to a whole number", b.Name, c.Message))
 	}
+	if isStorageDaemon(pod) { // Longhorn's budget allows no eviction until Longhorn removes it
+		return RemainingPod(pod, PodDisruptionBudget, fmt.Sprintf("PodDisruptionBudget %s currently allows no disruptions; the storage operator may wait for a volume to detach, or protect the last copy of one", b.Name))
+	}
 	if b.Status.ObservedGeneration == b.Generation && b.Status.ExpectedPods > 0 && b.Status.ExpectedPods <= b.Status.DesiredHealthy {
 		return RemainingPod(pod, PodDisruptionBudgetDeadlock, fmt.Sprintf("PodDisruptionBudget %s requires %d healthy pods of %d and never allows an eviction: add replicas or change the budget", b.Name, b.Status.DesiredHealthy, b.Status.ExpectedPods))
 	}

@@ -28,6 +28,10 @@ type Remaining struct {
 	Message string
 	// Fate is set for a protected pod.
 	Fate Fate
+	// delayed is true for a pod that only needs its turn or its grace period, and had to wait for an earlier round.
+	delayed bool
+	// overdue is true for a pod that has outlasted its grace period.
+	overdue bool
 }
 
 // Fate is whether a protected pod stays until it finishes.
@@ -49,6 +53,12 @@ func (r Remaining) Blocks() bool {
 
 // Drained reports whether no pods or volumes remain.
 func (p Progress) Drained() bool { return len(p.Remaining) == 0 }
+
+// InLaterRounds reports whether the drain waits for pods of its later rounds to end, and at most for overdue pods besides.
+func (p Progress) InLaterRounds() bool {
+	isDelayed := func(r Remaining) bool { return r.delayed }
+	return slices.ContainsFunc(p.Remaining, isDelayed) && !slices.ContainsFunc(p.Remaining, func(r Remaining) bool { return !r.delayed && !r.overdue })
+}
 
 // Detaching reports whether all pods have left but volumes are still attached.
 func (p Progress) Detaching() bool {
@@ -124,5 +134,8 @@ func (c Config) TerminatingPod(pod *corev1.Pod) Remaining {
 	if len(pod.Finalizers) > 0 {
 		message += "; finalizers: " + strings.Join(pod.Finalizers, ", ")
 	}
-	return RemainingPod(pod, Terminating, message)
+	remaining := RemainingPod(pod, Terminating, message)
+	remaining.overdue = c.State.isOverdue(pod)
+	remaining.delayed = !remaining.overdue && roundOf(pod) > firstRound
+	return remaining
 }

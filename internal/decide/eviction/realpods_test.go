@@ -144,3 +144,12 @@ func TestBudgetThatCannotBeEvaluatedNeverAllowsAnEviction(t *testing.T) {
 		t.Errorf("got %+v", got)
 	}
 }
+
+func TestBudgetOfAStorageOperatorIsNoDeadlock(t *testing.T) {
+	budget := &policyv1.PodDisruptionBudget{Status: policyv1.PodDisruptionBudgetStatus{ExpectedPods: 1, DesiredHealthy: 1}}
+	for want, shape := range map[Reason]pods.Change{PodDisruptionBudget: pods.Longhorn, PodDisruptionBudgetDeadlock: pods.All(pods.Replica, critical)} {
+		if got := BlockedBy(pods.New("a", "n", shape), []*policyv1.PodDisruptionBudget{budget}); got.Reason != want {
+			t.Errorf("got %+v, want %s", got, want)
+		}
+	}
+}

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/utils/ptr"
@@ -29,6 +30,15 @@ func isStorage(pod *corev1.Pod) bool {
 	}
 	ofJob := owner != nil && (strings.HasSuffix(owner.Kind, "Job") || slices.Contains(jobOwners, owner.Kind))
 	return !ofJob && !RunsSlurmJobs(pod) && !gpupods.MayHaveGPU(pod, true)
+}
+
+// ServesOthers reports whether other pods may need a pod for their volumes or their GPU. Only a drain evicts it.
+func ServesOthers(pod *corev1.Pod) bool { return isStorage(pod) || gpupods.IsReservation(pod) }
+
+// isStorageDaemon reports whether a storage pod belongs to an operator, which also manages its PodDisruptionBudget.
+func isStorageDaemon(pod *corev1.Pod) bool {
+	owner := metav1.GetControllerOf(pod)
+	return owner != nil && owner.APIVersion != appsv1.SchemeGroupVersion.String() && isStorage(pod)
 }
 
 // UsesDriver reports whether a volume comes from a storage driver.

@@ -70,8 +70,9 @@ func (v *view) drainInput() planner.DrainInput {
 	in.Protected = v.Protected
 	in.Paused = v.fleetWaits()
 	in.Wait = v.DrainWait
-	if rebootsAfterTimeout(v.m, in) && v.onlyStuckPodsRemain() {
-		in.Timeout = 0 // the next drain step counts them as gone
+	// The next drain step counts stuck pods as gone. The later rounds end within their grace periods, which must not add up to a timeout.
+	if rebootsAfterTimeout(v.m, in) && (v.onlyStuckPodsRemain() || v.Drain != nil && v.Drain.InLaterRounds) {
+		in.Timeout = 0
 	}
 	return in
 }

@@ -84,6 +84,8 @@ type DrainProgress struct {
 	Detaching bool
 	// Evicting is true if pods are terminating.
 	Evicting bool
+	// InLaterRounds is as in eviction.Progress.
+	InLaterRounds bool
 	// Deletes counts the slices that bypassed PodDisruptionBudgets.
 	Deletes int
 	// RequeueAfter is the time until the next check.

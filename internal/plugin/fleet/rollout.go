@@ -310,7 +310,10 @@ func (o *Objects) blockers(nw *nodewrightv1alpha1.NodeWright, node string) (foun
 		}
 		_, obstacle := rules.Preview(pod, budgets)
 		if obstacle.Reason != "" {
-			found = append(found, Blocker{Namespace: pod.Namespace, Name: pod.Name, Reason: string(obstacle.Reason), Message: obstacle.Message, SlurmJobs: eviction.RunsSlurmJobs(pod)})
+			found = append(found, Blocker{
+				Namespace: pod.Namespace, Name: pod.Name, Reason: string(obstacle.Reason), Message: obstacle.Message,
+				SlurmJobs: eviction.RunsSlurmJobs(pod), Overdue: pod.DeletionTimestamp != nil && pod.DeletionTimestamp.Time.Before(o.Now),
+			})
 		}
 	}
 	return found

@@ -197,6 +197,8 @@ type Blocker struct {
 	Message   string `json:"message"`
 	// SlurmJobs is true if the pod is a worker of Slinky that runs jobs.
 	SlurmJobs bool `json:"slurmJobs,omitempty"`
+	// Overdue is true if the pod has outlasted its grace period.
+	Overdue bool `json:"overdue,omitempty"`
 }
 
 // Wait is a condition of a NodeWright that delays its rollout. For a blocked drain, the message names the pods.

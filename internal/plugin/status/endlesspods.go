@@ -66,7 +66,7 @@ func endlessPods(o *fleet.Objects, hints fleet.Hints) (problems []Problem) {
 			}
 		}
 		found := findEndlessJobs(o, node, w, budgets)
-		add(found.unready, reasonUnreadyPods, "%s waits for pods that have not been Ready for a day; evict them if their work is over: %s")
+		add(found.unready, reasonUnreadyPods, "%s waits for pods that have not been Ready for a day, so their work may be over: %s")
 		add(found.unnamed, reasonUnnamedPods,
 			"%s waits only for pods that no selector names, because they may be jobs; if they are not, evict them or select them in the FleetPolicy's servicePods: %s")
 	}

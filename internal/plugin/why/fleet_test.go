@@ -71,6 +71,7 @@ func TestWhyNode(t *testing.T) {
 		{"Host of an earlier Node", texts{`hosts: [{spec: {nodeUID: old}}]`}, texts{"Unknown (HostNeverReported"}},
 		{"no controller", texts{`now: "2026-01-01T13:00:00Z"`}, texts{"NoLeader", "kubectl describe pods"}},
 		{"pod that the FleetPolicy protects", texts{fleettest.Admitted, fleettest.Cordoned, fleettest.Draining, `policy: {spec: {podNonInterruptLabels: {matchLabels: {app: job}}}}`}, texts{"pod ns/job NonInterruptPodsRunning", "/namespaces/ns/pods/job/eviction"}},
+		{"protected pod that cannot terminate", texts{fleettest.Admitted, fleettest.Cordoned, fleettest.Draining, `nodeWrights: [{spec: {podNonInterruptLabels: {matchLabels: {app: job}}}}]`, `drainPods: [{metadata: {deletionTimestamp: "2020-01-01T00:00:00Z"}}]`}, texts{"fettle reboot a", "--urgent", "!/eviction"}},
 		{"protected pod", texts{fleettest.Admitted, fleettest.Cordoned, fleettest.Draining, `nodeWrights: [{spec: {podNonInterruptLabels: {matchLabels: {app: job}}}}]`}, texts{"pod ns/job NonInterruptPodsRunning"}},
 		{"unmanaged pod", texts{fleettest.Admitted, fleettest.Cordoned, fleettest.Draining, `nodeWrights: [{spec: {drainConfig: {force: false}}}]`}, texts{"UnmanagedPod", "/namespaces/ns/pods/job/eviction"}},
 		{"budget of another namespace", texts{fleettest.Admitted, fleettest.Draining, `budgets: [{metadata: {namespace: other}, spec: {selector: {}}}]`}, texts{"Draining", "!pod ns/job"}},

@@ -62,7 +62,7 @@ func TestWhyNodeWithMaintenance(t *testing.T) {
 			texts{"Healthy", "Scheduled: the request does not start before 2026-01-02T10:00:00Z", "another --not-before", "cancel maintenance/m"}},
 		"jobs with a deadline": {texts{fleettest.Requested, `maintenances: [{spec: {evictAfter: "2026-01-02T10:00:00Z"}}]`, fleettest.WaitsWith("Waiting", "NonInterruptPodsRunning", "ns/job")},
 			texts{"ns/job", "save their work before 2026-01-02T10:00:00Z"}},
-		"blocked drain":            {texts{fleettest.Requested, fleettest.Started, fleettest.WaitsWith("Draining", "UnmanagedPod", "ns/job")}, texts{"ns/job", "For UnmanagedPod: delete the pod"}},
+		"blocked drain":            {texts{fleettest.Requested, fleettest.Started, fleettest.WaitsWith("Draining", "UnmanagedPod", "ns/job")}, texts{"ns/job", "For UnmanagedPod: evict the pod"}},
 		"waits until idle":         {texts{fleettest.Requested, fleettest.WhenIdle, fleettest.WaitsWith("Waiting", "NonInterruptPodsRunning", "ns/job")}, texts{"ns/job", `"whenIdle":false`, "/spec/podNonInterruptLabels"}},
 		"cordoned for a job":       {texts{fleettest.Requested, fleettest.Started, fleettest.WaitsWith("Draining", "NonInterruptPodsRunning", "ns/job")}, texts{"ns/job", "/spec/podNonInterruptLabels", "!whenIdle"}},
 		"repair behind a job":      {texts{fleettest.Requested, fleettest.AsRepair, fleettest.WhenIdle, fleettest.WaitsWith("Waiting", "NonInterruptPodsRunning", "ns/job")}, texts{"ns/job", "or stop their jobs", "!patch"}},

@@ -179,6 +179,10 @@ func (e *explainer) explainAdmitted(nw *nodewrightv1alpha1.NodeWright, w *fleet.
 			break
 		}
 		e.link(waitsFor, "pod "+b.Namespace+"/"+b.Name, b.Reason, "%s", b.Message)
+		if b.Overdue {
+			e.act("If the pod cannot terminate, only a reboot ends it", e.hints.Plugin("reboot", w.Node, "--reason=stuck pod", "--urgent"))
+			continue
+		}
 		switch eviction.Reason(b.Reason) {
 		case eviction.NonInterruptPodsRunning:
 			if b.SlurmJobs {

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/decide/eviction"
 	"github.com/fettle-dev/fettle/internal/decide/gpupods"
 	"github.com/fettle-dev/fettle/internal/plugin/fleet"
 	"github.com/fettle-dev/fettle/internal/plugin/tickets"
@@ -29,6 +30,9 @@ func (e *nodeExplainer) explainWorkloads() {
 // explainCrashedPods names the pods that the kubelet restarts on a faulty GPU.
 func (e *nodeExplainer) explainCrashedPods() {
 	for _, hit := range gpupods.CrashedPods(gpupods.Hits(e.node, e.host, e.NodePods.Pods)) {
+		if eviction.ServesOthers(hit.Pod) || !fleet.ShouldMove(hit.Pod) {
+			continue
+		}
 		state := "has crashed on its faulty GPU"
 		if hit.Link == gpupods.Stuck {
 			state = "is stuck in the GPU driver"

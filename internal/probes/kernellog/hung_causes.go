@@ -44,16 +44,20 @@ type criticalHangs struct {
 	finished map[string]time.Duration
 	// outageUntil is the time until which the last outage of a server explains hung tasks.
 	outageUntil time.Duration
+	// serverSilent is true if a file server did not respond at the last call of downgrade.
+	serverSilent bool
 }
+
+func (c *criticalHangs) isServerDown() bool { return c.serverSilent || isBlockServerDown(c.host) }
 
 // downgrade changes CriticalTaskHung to TaskHung where the node is not at fault.
 func (c *criticalHangs) downgrade(faults []tally.Fault, now time.Duration) {
-	serverSilent := len(c.servers.silent(now)) > 0
+	c.serverSilent = len(c.servers.silent(now)) > 0
 	for i, f := range faults {
 		if kernelRules[f.Rule].Reason != CriticalTaskHung {
 			continue
 		}
-		if serverSilent || isBlockServerDown(c.host) {
+		if c.isServerDown() {
 			c.outageUntil = now + serverRecovery
 		}
 		if c.hasFinished(f) || c.mayWaitForServer(f, now) {

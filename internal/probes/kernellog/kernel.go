@@ -199,7 +199,7 @@ func newKernelProbe(env probes.Env, o ProcessesOption) probes.Probe {
 	log := NewLog(env.KernelLog, "kernel-log", kernelRules, o.FromProcesses)
 	causes := NewLog(env.KernelLog, "kernel-log", hangCauseRules, o.FromProcesses)
 	hangs := &criticalHangs{host: env.Host, servers: fileServers{log: causes, host: env.Host}, finished: map[string]time.Duration{}}
-	return kernelProbe{causes: causes, driver: newDriverHangs(env, o.FromProcesses), baselines: env.Baselines, builtInProbe: builtInProbe{
+	return kernelProbe{causes: causes, driver: newDriverHangs(env, o.FromProcesses, hangs.isServerDown), baselines: env.Baselines, builtInProbe: builtInProbe{
 		Log: log, table: kernelReasons, rules: kernelRules, overrunReason: Overrun,
 		review: func(faults []tally.Fault, now time.Duration) []tally.Fault {
 			faults = append(faults, stillHungTasks(log, env.Host, now)...)
@@ -234,7 +234,8 @@ func (p kernelProbe) Run(ctx context.Context) health.Result {
 	if _, _, _, failure := p.causes.ActiveFaults(ctx); failure != nil {
 		return *failure
 	}
-	return health.Worst(p.driver.Run(ctx), p.builtInProbe.Run(ctx), recentCrash(p.baselines, time.Now()))
+	others := p.builtInProbe.Run(ctx) // it reads the state of the servers
+	return health.Worst(p.driver.Run(ctx), others, recentCrash(p.baselines, time.Now()))
 }
 
 // builtInProbe is a kernel log probe whose rules are compiled into the agent.

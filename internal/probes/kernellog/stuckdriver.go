@@ -31,10 +31,13 @@ const (
 
 // suspect is a task whose latest trace is in NVIDIA's driver.
 type suspect struct {
-	// Trace is the latest, and First is the header of the one at Since.
-	Trace trace         `json:"trace"`
-	First string        `json:"first"`
-	Since time.Duration `json:"since"`
+	// Trace is the latest one. First and FirstAt are the header and the time of the first.
+	Trace   trace         `json:"trace"`
+	First   string        `json:"first"`
+	FirstAt time.Duration `json:"firstAt"`
+	// Since is from when the task has been stuck without another explanation. Reported is true once that has lasted stuckAfter.
+	Since    time.Duration `json:"since"`
+	Reported bool          `json:"reported,omitempty"`
 	// Switches is the result of task.switches, once Sampled is true.
 	Sampled  bool   `json:"sampled,omitempty"`
 	Switches string `json:"switches,omitempty"`
@@ -52,6 +55,9 @@ type driverHangs struct {
 	log       *kmsg.Log
 	host      *hostfs.Root
 	processes bool
+	// serverIsDown reports whether a storage server of the host does not respond.
+	serverIsDown func() bool
+
 	subscribe sync.Once
 	following *kmsg.Subscription
 
@@ -59,8 +65,8 @@ type driverHangs struct {
 	state driverState
 }
 
-func newDriverHangs(env probes.Env, processes bool) *driverHangs {
-	return &driverHangs{log: env.KernelLog, host: env.Host, processes: processes, state: driverState{Suspects: map[string]*suspect{}}}
+func newDriverHangs(env probes.Env, processes bool, serverIsDown func() bool) *driverHangs {
+	return &driverHangs{log: env.KernelLog, host: env.Host, processes: processes, serverIsDown: serverIsDown, state: driverState{Suspects: map[string]*suspect{}}}
 }
 
 // HandleRecord implements kmsg.Follower.
@@ -88,7 +94,7 @@ func (s *driverState) note(t trace) {
 	case known != nil && known.Trace.Name == t.Name && (known.Sampled || (t.At-known.Trace.At).Abs() <= hungWithin):
 		known.Trace = t
 	case known != nil || len(s.Suspects) < maxSuspects:
-		s.Suspects[t.ID] = &suspect{Trace: t, First: t.Header, Since: t.At}
+		s.Suspects[t.ID] = &suspect{Trace: t, First: t.Header, FirstAt: t.At, Since: t.At}
 	}
 }
 
@@ -141,8 +147,8 @@ func (d *driverHangs) Run(ctx context.Context) health.Result {
 	if err := d.follow().WaitCaughtUp(ctx); err != nil {
 		return health.Result{Verdict: health.Unknown, Reason: Unreadable, Message: err.Error()}
 	}
-	stuck, changed := d.review(d.log.Now())
-	if changed {
+	stuck, hasSuspects := d.review(d.log.Now())
+	if hasSuspects {
 		d.following.MarkDirty()
 	}
 	if len(stuck) == 0 {
@@ -153,7 +159,7 @@ func (d *driverHangs) Run(ctx context.Context) health.Result {
 	for _, s := range stuck {
 		tasks = append(tasks, fmt.Sprintf("%s (%s) in %s", s.Trace.Name, s.Trace.ID, s.Trace.Frame))
 		subjects = append(subjects, d.subjectOf(s.Trace))
-		lines = append(lines, health.LogLine{At: s.Since, Text: s.First})
+		lines = append(lines, health.LogLine{At: s.FirstAt, Text: s.First})
 	}
 	r := probes.ResultFor(kernelReasons, DriverStuck, "stuck in the GPU driver for five minutes or longer: %s", strings.Join(tasks, ", "))
 	r.KernelLog = health.NewKernelLog(lines...)
@@ -168,32 +174,37 @@ func (d *driverHangs) subjectOf(t trace) string {
 	return cmp.Or(reasons.PodSubject(hostlayout.PodUID(d.host, t.ID)), t.Name)
 }
 
-// review forgets the suspects that have run, and returns those that are stuck for good, the earliest first. There are none while a
-// task waits for a server inside the driver, because it may hold the lock for which the others wait.
-func (d *driverHangs) review(now time.Duration) (stuck []suspect, changed bool) {
+// review forgets the suspects that have run, and returns those that are stuck for good, the earliest first. No time counts while a
+// storage server is down, or while a task waits for one inside the driver, because the others may wait for a lock that it holds.
+func (d *driverHangs) review(now time.Duration) (stuck []suspect, hasSuspects bool) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	var serverHoldsDriver bool
+	hasSuspects = len(d.state.Suspects) > 0
+	var serverUntil time.Duration
+	if hasSuspects && !d.log.IsReplay() && d.serverIsDown() {
+		serverUntil = now
+	}
+	until := map[*suspect]time.Duration{}
 	for id, s := range d.state.Suspects {
-		before := *s
-		until, stays := d.stuckUntil(s, now)
-		changed = changed || !stays || *s != before
-		switch {
+		switch at, stays := d.stuckUntil(s, now); {
 		case !stays:
 			delete(d.state.Suspects, id)
 		case s.Trace.OnServer:
-			serverHoldsDriver = true
-		case until-s.Since >= stuckAfter:
+			serverUntil = max(serverUntil, at)
+		default:
+			until[s] = at
+		}
+	}
+	for s, at := range until {
+		s.Since = max(s.Since, serverUntil)
+		if s.Reported = s.Reported || at-s.Since >= stuckAfter; s.Reported {
 			stuck = append(stuck, *s)
 		}
 	}
-	if serverHoldsDriver {
-		return nil, changed
-	}
 	slices.SortFunc(stuck, func(a, b suspect) int {
-		return cmp.Or(cmp.Compare(a.Since, b.Since), cmp.Compare(a.Trace.ID, b.Trace.ID))
+		return cmp.Or(cmp.Compare(a.FirstAt, b.FirstAt), cmp.Compare(a.Trace.ID, b.Trace.ID))
 	})
-	return stuck, changed
+	return stuck, hasSuspects
 }
 
 // stuckUntil returns the latest time at which a suspect is known to be stuck. stays is false if it no longer is.

@@ -22,6 +22,8 @@ const (
 	softLockup  = "watchdog: BUG: soft lockup - CPU#3 stuck for 26s! [python3:4242]"
 )
 
+func serversAreUp() bool { return false }
+
 func stack(frames ...string) []string {
 	return slices.Concat([]string{"Call Trace:", " <TASK>", " schedule+0x33/0x110"}, frames, []string{" </TASK>"})
 }
@@ -71,11 +73,13 @@ func TestWhichTracesAreInTheDriver(t *testing.T) {
 		"a later trace is elsewhere":     {slices.Concat(hungIn("4242", nvidiaFrame), hungIn("4242", diskFrame)), "D", false},
 		"the hung task runs":             {hungIn("4242", uvmFrame), "R", false},
 		"the locked task sleeps":         {slices.Concat([]string{softLockup}, stack(nvidiaFrame)), "S", false},
+		"a file server is down":          {append([]string{nfsDown}, hungIn("4242", nvidiaFrame)...), "D", false},
 		"a server may hold up the other": {slices.Concat(hungIn("4242", nvidiaFrame), hungIn("4243", nfsFrame, nvidiaFrame)), "D", false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			host := hostWithFiles(t, taskIn("4243", "D", 1))
 			taskIn("4242", tc.state, 1).apply(t, host)
+			tree{mountTable: nfsMount}.apply(t, host)
 			capture := kmsg.Capture{Now: time.Hour + stuckAfter}
 			for i, line := range tc.log {
 				capture.Records = append(capture.Records, fmt.Sprintf("3,%d,%d,-;%s", i, time.Hour.Microseconds(), line))
@@ -101,11 +105,16 @@ func TestTaskMustStayStuckInTheDriver(t *testing.T) {
 		"it runs, and blocks again":     {traced, {after: time.Minute, files: taskIn("4242", "S", 1)}, {after: time.Hour, files: taskIn("4242", "D", 1)}},
 		"it has run between two runs":   {traced, {after: 5 * time.Minute, files: taskIn("4242", "D", 2)}, {after: time.Hour}},
 		"the trace is from long before": {{after: time.Hour, log: traced.log, files: traced.files, want: "late"}, {after: 5 * time.Minute, want: stuck}},
-		"an idle CPU stays locked":      slices.Concat(repeats, []step{{after: time.Minute, log: idle, want: stuck}, {after: 2 * time.Minute}}),
+		"a wait for a server ends": {
+			traced, {files: taskIn("7", "D", 1), log: hungIn("7", nfsFrame, uvmFrame)},
+			{after: time.Hour}, {after: time.Minute, files: tree{"/proc/7": removed}}, {after: 4 * time.Minute, want: stuck},
+		},
+		"such a wait starts later": {traced, {after: time.Hour, want: stuck}, {files: taskIn("7", "D", 1), log: hungIn("7", nfsFrame, uvmFrame), want: stuck}},
+		"an idle CPU stays locked": slices.Concat(repeats, []step{{after: time.Minute, log: idle, want: stuck}, {after: 2 * time.Minute}}),
 	} {
 		t.Run(name, func(t *testing.T) {
 			env := probes.Env{Host: hostWithFiles(t, nil)}
-			d := newDriverHangs(env, false)
+			d := newDriverHangs(env, false, serversAreUp)
 			var now time.Duration
 			for i, s := range steps {
 				logged := now + s.after
@@ -122,7 +131,7 @@ func TestTaskMustStayStuckInTheDriver(t *testing.T) {
 				}
 				saved, err := d.MarshalState()
 				must.NoError(t, err)
-				d = newDriverHangs(env, false) // the agent restarts
+				d = newDriverHangs(env, false, serversAreUp) // the agent restarts
 				must.NoError(t, d.UnmarshalState(saved))
 			}
 		})
@@ -136,7 +145,7 @@ func TestStuckTaskIsNamedByItsPod(t *testing.T) {
 		"0::/../../pod1b2c3d4e-0000-4000-8000-000000000001/1a":                                                                                 pod,
 		"0::/system.slice/slurmstepd.scope": "python3",
 	} {
-		d := newDriverHangs(probes.Env{Host: hostWithFiles(t, tree{"/proc/4242/cgroup": cgroup + "\n"})}, false)
+		d := newDriverHangs(probes.Env{Host: hostWithFiles(t, tree{"/proc/4242/cgroup": cgroup + "\n"})}, false, serversAreUp)
 		if got := d.subjectOf(trace{Name: "python3", ID: "4242"}); got != want {
 			t.Errorf("%s: got %q, want %q", cgroup, got, want)
 		}
@@ -147,7 +156,7 @@ func FuzzTraces(f *testing.F) {
 	f.Add(strings.Join(hungIn("4242", uvmFrame), "\n"))
 	f.Add(softLockup + "\nRIP: 0010:a+0x1/0x2 [nvidia]")
 	f.Fuzz(func(t *testing.T, log string) {
-		d := newDriverHangs(probes.Env{}, false)
+		d := newDriverHangs(probes.Env{}, false, serversAreUp)
 		for line := range strings.Lines(log) {
 			d.HandleRecord(kmsg.Record{Text: line})
 		}

@@ -268,6 +268,7 @@ func progressOfDrain(p eviction.Progress) *planner.DrainProgress {
 		return out
 	}
 	out.Message = p.String()
+	out.InLaterRounds = p.InLaterRounds()
 	out.Evicting = slices.ContainsFunc(p.Remaining, func(r eviction.Remaining) bool { return r.Reason == eviction.Terminating })
 	for _, reason := range p.Blocked() {
 		out.Blocked = append(out.Blocked, string(reason))
