@@ -6,7 +6,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"maps"
-	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -230,10 +229,10 @@ func (d *driverHangs) stuckUntil(s *suspect, now time.Duration) (_ time.Duration
 	return now, true
 }
 
-var switchCounts = regexp.MustCompile(`(?m)^\w+_ctxt_switches:\s*\d+$`)
+var switchCounts = lazyRegexp(`(?m)^\w+_ctxt_switches:\s*\d+$`)
 
 // switches returns a text that changes whenever the task leaves its CPU, and so shows that it has run or has been preempted.
 func (t task) switches(host *hostfs.Root) string {
 	status, _ := host.ReadFile("/proc/" + t.id + "/status") // without it, the state decides
-	return strings.Join(switchCounts.FindAllString(string(status), 2), " ")
+	return strings.Join(switchCounts().FindAllString(string(status), 2), " ")
 }

@@ -3,6 +3,7 @@ package kernellog
 import (
 	"regexp"
 	"strings"
+	"sync"
 	"time"
 )
 
@@ -29,26 +30,31 @@ var traceTexts = append([]string{
 	"INFO: task ", "BUG: soft lockup", "hard LOCKUP", " Comm: ", "Call Trace:", "Call trace:", "</TASK>", " [nvidia", "fuse_",
 }, networkModules...)
 
+// lazyRegexp compiles an expression at its first use. A healthy host logs no trace, and the agent has little memory to spare.
+func lazyRegexp(source string) func() *regexp.Regexp {
+	return sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(source) })
+}
+
 var (
-	hungHeader = regexp.MustCompile(`^INFO: task (.+):(\d+) blocked `)
-	lockHeader = regexp.MustCompile(`^(?:(?:NMI )?watchdog: )?(?:CPU\d+: )?(?:BUG: soft lockup - CPU#\d+ stuck for \d+s! \[(.+):(\d+)\]|Watchdog detected hard LOCKUP on cpu \d)`)
+	hungHeader = lazyRegexp(`^INFO: task (.+):(\d+) blocked `)
+	lockHeader = lazyRegexp(`^(?:(?:NMI )?watchdog: )?(?:CPU\d+: )?(?:BUG: soft lockup - CPU#\d+ stuck for \d+s! \[(.+):(\d+)\]|Watchdog detected hard LOCKUP on cpu \d)`)
 	// runningTask precedes the registers of a CPU.
-	runningTask = regexp.MustCompile(`^CPU: \d+ (?:UID: \d+ )?PID: (\d+) Comm: (.+?) (?:Kdump|Tainted|Not tainted)`)
+	runningTask = lazyRegexp(`^CPU: \d+ (?:UID: \d+ )?PID: (\d+) Comm: (.+?) (?:Kdump|Tainted|Not tainted)`)
 	// frameLine does not match a stale frame, which starts with "?". The first group is set for the instruction pointer of x86 or ARM.
 	// A build ID can follow the name of the module.
-	frameLine = regexp.MustCompile(`^(RIP: \w+:|pc : )?([\w.]+)\+0x[0-9a-f]+/0x[0-9a-f]+(?: \[(\w+))?`)
+	frameLine = lazyRegexp(`^(RIP: \w+:|pc : )?([\w.]+)\+0x[0-9a-f]+/0x[0-9a-f]+(?: \[(\w+))?`)
 	// driverModule leaves out nvidia_fs, whose calls wait for storage.
-	driverModule = regexp.MustCompile(`^nvidia(?:_uvm|_modeset|_drm|_peermem|_vgpu_vfio)?$`)
+	driverModule = lazyRegexp(`^nvidia(?:_uvm|_modeset|_drm|_peermem|_vgpu_vfio)?$`)
 )
 
 // nextTrace applies a line of the log to the open trace, which may be nil. It returns the trace that is open after that line. Before
 // Linux 5.16 no line ends a stack, so the start of another one does.
 func nextTrace(open *trace, line string, at time.Duration) *trace {
 	line = strings.TrimSpace(line)
-	if match := hungHeader.FindStringSubmatch(line); match != nil {
+	if match := hungHeader().FindStringSubmatch(line); match != nil {
 		return newTrace(line, match[1], match[2], at)
 	}
-	if match := lockHeader.FindStringSubmatch(line); match != nil {
+	if match := lockHeader().FindStringSubmatch(line); match != nil {
 		t := newTrace(line, match[1], match[2], at)
 		t.Spins = true
 		return t
@@ -58,11 +64,11 @@ func nextTrace(open *trace, line string, at time.Duration) *trace {
 		return nil
 	}
 	open.InStack = open.InStack || startsStack
-	if match := runningTask.FindStringSubmatch(line); match != nil && open.ID == "" {
+	if match := runningTask().FindStringSubmatch(line); match != nil && open.ID == "" {
 		open.ID = strings.Clone(match[1])
 		open.Name = strings.Clone(match[2])
 	}
-	if match := frameLine.FindStringSubmatch(line); match != nil {
+	if match := frameLine().FindStringSubmatch(line); match != nil {
 		if isPointer := match[1] != ""; isPointer != open.InStack { // a later pointer may be that of the next report
 			open.addFrame(match[2], match[3])
 		}
@@ -76,7 +82,7 @@ func newTrace(header, name, id string, at time.Duration) *trace {
 }
 
 func (t *trace) addFrame(function, module string) {
-	if t.Frame == "" && driverModule.MatchString(module) {
+	if t.Frame == "" && driverModule().MatchString(module) {
 		t.Frame = function + " [" + module + "]"
 	}
 	t.OnServer = t.OnServer || strings.HasPrefix(function, "fuse_")
