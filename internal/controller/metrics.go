@@ -42,7 +42,7 @@ func registerMetrics(ctx context.Context, n *node.Reconciler, elected <-chan str
 		Tickets:  func() *ticket.Fleet { return readTicketFleet(ctx, n.Cache, rollouts.RepairReport()) },
 		Repairs: func() metrics.Repairs {
 			report := cmp.Or(rollouts.RepairReport(), &repairpolicy.Report{})
-			return metrics.Repairs{Policies: report.Policies, Open: report.Open}
+			return metrics.Repairs{Policies: report.Policies, Open: report.Open, Requests: report.Requests}
 		},
 	})
 }

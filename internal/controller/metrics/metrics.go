@@ -14,6 +14,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/controller/liveness/monitor"
 	"github.com/fettle-dev/fettle/internal/decide/breaker"
 	"github.com/fettle-dev/fettle/internal/decide/capacity"
+	"github.com/fettle-dev/fettle/internal/decide/requests"
 	"github.com/fettle-dev/fettle/internal/decide/status"
 	"github.com/fettle-dev/fettle/internal/decide/ticket"
 )
@@ -73,6 +74,7 @@ type clusterState struct {
 	liveness monitor.Stats
 	rollouts []status.Report
 	repairs  Repairs
+	missed   []requests.Miss
 	losses   map[capacity.Why]loss
 	now      time.Time
 	ticketState
@@ -176,7 +178,11 @@ func (m *Metrics) readCluster() clusterState {
 		v.repairs, v.now = c.Repairs(), m.now()
 	}
 	if c.Tickets != nil {
-		v.ticketState = newTicketState(c.Tickets(), m.now())
+		f := c.Tickets()
+		v.ticketState = newTicketState(f, m.now())
+		if f != nil {
+			v.missed = findMissed(f.Nodes, v.repairs.Requests, m.now())
+		}
 	}
 	if c.Capacity != nil {
 		v.losses = c.Capacity.read()

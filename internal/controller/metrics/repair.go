@@ -18,6 +18,8 @@ type Repairs struct {
 	Policies []*fettlev1alpha1.RepairPolicy
 	// Open has the Maintenances that have not finished or keep a node in quarantine.
 	Open []*fettlev1alpha1.Maintenance
+	// Requests has all that are no repairs. Those of a node are from oldest to newest.
+	Requests []*fettlev1alpha1.Maintenance
 }
 
 // Labels of RepairPolicy metrics.
@@ -99,11 +101,12 @@ var repairTable = []*metric{
 	{name: "fettle_repair_shared_cause_nodes", kind: gauge, labels: []string{repairPolicyLabel, repairRuleLabel}, help: "Number of nodes in incidents of the rule for which no cure is known. Nodes in a storm do not count.", read: perRepairRule(func(policy string, r *fettlev1alpha1.RepairRuleStatus, put emit) {
 		put(float64(r.SharedCause), policy, r.Name)
 	})},
-	{name: "fettle_halted_requests", kind: gauge, help: "Number of planned requests that wait because those with the same reason have harmed too many nodes.", read: readHaltedRequests},
+	{name: "fettle_halted_requests", kind: gauge, help: "Number of requests that wait because those with the same reason have harmed too many nodes.", read: readHaltedRequests},
 	{name: "fettle_maintenances", kind: gauge, labels: []string{"phase"}, help: "Number of Maintenances that have not finished or keep a node in quarantine, by phase: " + listed(openPhases) + ".", read: readMaintenancePhases},
 	{name: "fettle_maintenances_waiting", kind: gauge, labels: []string{"reason"}, help: "Number of Maintenances that wait, by the reason in status.waitingFor: " + waitReasons() + ", and the other reasons of drains and agents.", read: readMaintenanceWaits},
-	{name: "fettle_maintenance_phase_age_seconds", kind: gauge, labels: []string{"phase", "reason"}, help: "Longest time that a Maintenance has been in its phase (" + listed(openPhases) + "), by the reason for which it waits now. A wait for notBefore, or for jobs until evictAfter, does not count. The reason is empty, or one of " + waitReasons() + ", and the other reasons of drains and agents. A repair with finishJobs has FinishingJobs in place of NonInterruptPodsRunning.", read: readMaintenanceAges},
+	{name: "fettle_maintenance_phase_age_seconds", kind: gauge, labels: []string{"phase", "reason"}, help: "Longest time that a Maintenance has been in its phase (" + listed(openPhases) + "), by the reason for which it waits now. A wait for notBefore, or for jobs until evictAfter, does not count, and fettle_missed_request has the waits after evictAfter. The reason is empty, or one of " + waitReasons() + ", and the other reasons of drains and agents. A repair with finishJobs has FinishingJobs in place of NonInterruptPodsRunning.", read: readMaintenanceAges},
 	{name: "fettle_urgent_repair_wait_seconds", kind: gauge, labels: []string{"reason"}, help: "Longest time that an urgent repair without finishJobs has waited for its next step, including the drain, by the reason in status.waitingFor, such as MaxActive or SharedCause.", read: readUrgentWaits},
+	missedRequests,
 	maintenancesFinished,
 	maintenanceSteps,
 	maintenanceDuration,
@@ -194,9 +197,8 @@ func phaseAge(m *fettlev1alpha1.Maintenance, now time.Time) time.Duration {
 	if m.Finished() || maintenance.Acted(m) {
 		return age
 	}
-	waitedForJobs := maintenance.AwaitsProtectedPods(m) || maintenance.IsEvictionDue(m, now)
-	if m.Spec.EvictAfter != nil && waitedForJobs {
-		age = min(age, now.Sub(m.Spec.EvictAfter.Time))
+	if m.Spec.EvictAfter != nil && maintenance.AwaitsProtectedPods(m) || maintenance.IsEvictionDue(m, now) {
+		return 0
 	}
 	return min(age, now.Sub(maintenance.DueTime(m)))
 }

@@ -147,7 +147,7 @@ func TestPhaseAgeLeavesOutWhatTheDatesAllow(t *testing.T) {
 		"after its start":             {"BudgetSpent", minute(50), nil, 10 * time.Minute},
 		"jobs before the eviction":    {jobs, nil, minute(90), 0},
 		"an obstacle before it":       {"PodDisruptionBudget", nil, minute(90), 60 * time.Minute},
-		"an obstacle since that time": {"PodDisruptionBudget", nil, minute(40), 20 * time.Minute},
+		"an obstacle since that time": {"PodDisruptionBudget", nil, minute(40), 0},
 	} {
 		m := maintenanceIn(fettlev1alpha1.MaintenanceWaiting, test.wait)
 		m.Spec.NotBefore = test.notBefore

@@ -44,7 +44,7 @@ func newTicketState(f *ticket.Fleet, now time.Time) (s ticketState) {
 var ticketTable = []*metric{
 	{
 		name: ticketMetric, kind: gauge, labels: []string{"node", "ticket", "reason", "part", "action", "ticket_group", "rack", "serving"}, read: readTickets,
-		help: fmt.Sprintf("1 for each node that `kubectl fettle ticket` lists, up to the oldest %d, with the ticket's ID and the fault that opened it. "+
+		help: fmt.Sprintf("1 for each node that `kubectl fettle ticket` lists for a fault or a quarantine, up to the oldest %d, with the ticket's ID and the fault that opened it. "+
 			"serving is true if the node has only lost redundancy, and absent otherwise. "+
 			"The nodes of a storm, an incident or a lost feed share a ticket_group, and so do those that died in one clock hour. Otherwise it is the name of the node. "+
 			"The nodes in the ticket of a rack have the label rack, and a group of their own.", maxTicketSeries),

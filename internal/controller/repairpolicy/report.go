@@ -11,6 +11,8 @@ type Report struct {
 	Policies []*fettlev1alpha1.RepairPolicy
 	// Open has the Maintenances that have not finished or keep a node in quarantine.
 	Open []*fettlev1alpha1.Maintenance
+	// Requests has all that are no repairs. Those of a node are from oldest to newest.
+	Requests []*fettlev1alpha1.Maintenance
 }
 
 // Report returns the state of repair and maintenance, or nil if no pass has evaluated it.
@@ -27,6 +29,9 @@ func (p *Manager) publishReport(policies []*fettlev1alpha1.RepairPolicy, results
 		for _, m := range onNode {
 			if !m.Finished() || m.Quarantines() {
 				report.Open = append(report.Open, m)
+			}
+			if m.Spec.Repair == nil {
+				report.Requests = append(report.Requests, m)
 			}
 		}
 	}

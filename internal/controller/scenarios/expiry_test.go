@@ -10,6 +10,21 @@ import (
 )
 
 // No controller runs for most of the eight days, which keeps the test short.
+func TestHoldDoesNotUseUpTheDefaultExpiry(t *testing.T) {
+	t.Parallel()
+	simulate(t, onPool(func(p *pool) {
+		p.start(fleet.Options{Nodes: 2, Work: &fleet.Work{}})
+		p.holdFirstNode()
+		p.rebootFirstNode("all", "Urgent, bulk: true")
+		waits := p.shows("maintenance/all", "{.status.phase}/{.status.waitingFor.reason}", "Waiting/NodeOnHold")
+		p.assertAfter(5*time.Minute, waits, p.hasBooted(0, 0))
+		p.Fleet.Stop()
+		p.restart(8 * 24 * time.Hour)
+		p.assertAfter(time.Minute, waits)
+	}))
+}
+
+// No controller runs for most of the eight days, which keeps the test short.
 func TestFreezeDoesNotUseUpTheDefaultExpiry(t *testing.T) {
 	t.Parallel()
 	simulate(t, onPool(func(p *pool) {

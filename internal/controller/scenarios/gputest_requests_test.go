@@ -41,7 +41,7 @@ func TestRequestedGPUTests(t *testing.T) {
 		"a failure outlasts the hold":                        failsOnHold,
 		"a hold is not safe to switch off during its reboot": isUnsafeDuringARebootOnHold,
 		"it runs during a quarantine":                        testsInQuarantine,
-		"a bulk request skips held and quarantined nodes":    skipsHeldNodesInBulk,
+		"a bulk request skips held and quarantined nodes":    waitsForHeldNodesInBulk,
 		"a cancellation stops it":                            cancelsATest,
 		"it survives a new leader":                           testsAcrossLeaders,
 		"an agent that cannot test any longer ends the wait": endsTheDrainOfAnUntestableNode,
@@ -154,7 +154,7 @@ func testsInQuarantine(g *gpuFleet) {
 	g.after(gpuTestTime, g.history(g.Name(0), forTechnician, testPassed), g.calledSafe().are(0), g.cordons().are(0))
 }
 
-func skipsHeldNodesInBulk(g *gpuFleet) {
+func waitsForHeldNodesInBulk(g *gpuFleet) {
 	g.liftBudget()
 	g.holdFirstNode()
 	g.request(g.Name(1), "[{quarantine: {}}]")
@@ -162,7 +162,7 @@ func skipsHeldNodesInBulk(g *gpuFleet) {
 	for i := range 3 {
 		g.requestTest(i, time.Minute, "bulk: true")
 	}
-	g.after(gpuTestTime, g.history(g.Name(0), onHold, "Cancelled/NodeOnHold"), g.history(g.Name(1), "Quarantined/Requested", "Cancelled/NodeQuarantined"),
+	g.after(gpuTestTime, g.history(g.Name(0), onHold, "Waiting/NodeOnHold"), g.history(g.Name(1), "Quarantined/Requested", "Waiting/NodeQuarantined"),
 		g.history(g.Name(2), testPassed), g.testedTimes(0).are(0, 1, 3))
 }
 

@@ -101,7 +101,7 @@ func keepsOtherWorkOffAHold(p *pool) {
 	p.patch(p.request(node, "[{hold: {}}]"), "{urgency: Urgent}")
 	p.f.settle()
 	p.resumeFleet()
-	p.awaitState("the hold", p.history(node, onHold, "Waiting/MaintenanceOpen"))
+	p.awaitState("the hold", p.history(node, onHold, "Waiting/NodeOnHold"))
 	p.policy(rebootsGPUs)
 	p.breakCheck(0, gpuCheck)
 	time.Sleep(10 * time.Minute)

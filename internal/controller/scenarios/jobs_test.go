@@ -115,13 +115,3 @@ func TestNoNodeRebootsUnderAPodThatCouldBeEvicted(t *testing.T) {
 		})
 	}
 }
-
-func TestBulkRebootSkipsANodeOnHold(t *testing.T) {
-	t.Parallel()
-	simulate(t, onPool(func(p *pool) {
-		p.start(fleet.Options{Nodes: 2, Work: &fleet.Work{}})
-		p.holdFirstNode()
-		p.rebootFirstNode("all", "Urgent, bulk: true")
-		p.assertAfter(5*time.Minute, p.shows("maintenance/all", "{.status.phase}/{.status.reason}", "Cancelled/NodeOnHold"), p.hasBooted(0, 0))
-	}))
-}

@@ -217,25 +217,25 @@ func TestUninstallWaitsForTheReleaseOfAQuarantinedNode(t *testing.T) {
 	}))
 }
 
-func TestBulkRequestSkipsAQuarantinedNode(t *testing.T) {
+func TestBulkRequestWaitsOnAQuarantinedNode(t *testing.T) {
 	t.Parallel()
 	simulate(t, onPool(func(p *pool) {
 		p.startUnbudgeted(fleet.Work{})
 		request := func(name, steps string, bulk bool) {
 			p.apply("{apiVersion: fettle.dev/v1alpha1, kind: Maintenance, metadata: {name: %s}, spec: {nodeName: %s, steps: %s, bulk: %t}}", name, p.Name(0), steps, bulk)
 		}
-		skipped := func(name string) check {
-			return p.shows("maintenance/"+name, "{.status.phase}/{.status.reason}", "Cancelled/NodeQuarantined")
+		waits := func(name string) check {
+			return p.shows("maintenance/"+name, "{.status.phase}/{.status.waitingFor.reason}", "Waiting/NodeQuarantined")
 		}
 		unblock := p.blockDrain(p.Name(0))
 		request("before", reboot, true)
 		p.awaitState("the drain", p.evicting(p.Name(0)))
 		p.policy("rules: [{name: gpu, when: [{check: " + gpuCheck + "}], steps: [{quarantine: {}}]}]")
 		p.breakCheck(0, gpuCheck)
-		p.assertAfter(5*time.Minute, skipped("before"))
+		p.assertAfter(5*time.Minute, waits("before"))
 		unblock()
 		request("after", reboot, true)
-		p.assertAfter(5*time.Minute, skipped("after"), p.hasBooted(0, 0), p.hasCordon(p.Name(0)))
+		p.assertAfter(5*time.Minute, waits("after"), p.hasBooted(0, 0), p.hasCordon(p.Name(0)))
 
 		request("alone", reboot, false)
 		p.assertAfter(5*time.Minute, p.hasBooted(0, 1))

@@ -105,6 +105,16 @@ func (c Calendar) Frozen(node nodelabels.Set, now time.Time) (frozen bool, chang
 	return frozen, changes
 }
 
+// DescribeFreeze describes the first freeze that covers a node at any time in a period, or returns "".
+func (c Calendar) DescribeFreeze(node nodelabels.Set, from, until time.Time) string {
+	for _, f := range c.freezes {
+		if f.until.After(from) && !f.from.After(until) && f.selector.Matches(node) {
+			return fmt.Sprintf("the freeze %s stops planned work from %s until %s", f.name, format(f.from), format(f.until))
+		}
+	}
+	return ""
+}
+
 // state evaluates all windows and freezes, regardless of their selectors.
 func (c Calendar) state(now time.Time) State {
 	opens, name := c.nextOpening(now)

@@ -84,6 +84,6 @@ func (n faultyNode) followsPlannedWork(began time.Time) bool {
 	return afterRollout || slices.ContainsFunc(n.history, func(m *fettlev1alpha1.Maintenance) bool {
 		s := &m.Status
 		acted := maintenance.Acted(m) && s.StartTime != nil
-		return acted && !maintenance.IsUrgent(m) && precedes(s.StartTime.Time, cmp.Or(s.ReleaseTime, s.EndTime))
+		return acted && maintenance.AnswersForHarm(m) && precedes(s.StartTime.Time, cmp.Or(s.ReleaseTime, s.EndTime))
 	})
 }

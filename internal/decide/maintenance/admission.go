@@ -24,6 +24,9 @@ func (v *view) awaitAdmission() bool {
 	if s.Trigger == nil {
 		v.recordTrigger()
 	}
+	if !isRepair(v.m) && !ClosesEarly(v.m) { // its plan has changed
+		s.CloseTime = nil
+	}
 	v.updateExpiry()
 	if v.endBeforeAdmission() {
 		return true
@@ -38,6 +41,7 @@ func (v *view) awaitAdmission() bool {
 		v.waitForAdmission(wait, expires)
 	case v.Maintenance.Status.StartTime == nil: // the next pass decides, so a write now would be wasted
 		*s = *v.Maintenance.Status.DeepCopy()
+		v.undecided = true
 	}
 	v.requeueAt(expires)
 	if v.fleetStopped() { // its end triggers nothing if the pass has another reason to wait
@@ -56,7 +60,7 @@ func (v *view) endBeforeAdmission() bool {
 		return v.finish(fettlev1alpha1.MaintenanceSelfHealed, FaultGone, "the fault ended before the repair started")
 	case v.rebootedSinceRequest(firstAction(v.m)):
 		return v.finish(fettlev1alpha1.MaintenanceSucceeded, AlreadyRebooted, "the node has rebooted since the request")
-	case v.stoppedBy(planner.PolicyChanged, planner.NodeQuarantined, planner.NodeOnHold):
+	case v.stoppedBy(planner.PolicyChanged):
 		return v.finish(fettlev1alpha1.MaintenanceCancelled, string(v.Stop.Reason), v.Stop.Message())
 	case isUntestable(v.m, v.Health) && !IsScheduled(v.m, v.Now):
 		return v.finish(fettlev1alpha1.MaintenanceCancelled, NotTested, v.recordNotTested(CannotTestGPUs(v.Health.Host)))

@@ -13,7 +13,7 @@ import (
 
 // Permit is what the rules for faults let an urgent repair do. The planning pass decides it, because it depends on other nodes.
 type Permit struct {
-	// Closes is true if the repair cordons its node while it waits.
+	// Closes is true if the repair, or a request that ClosesEarly, cordons its node while it waits.
 	Closes bool
 	// Spared is true if its storm may close no more nodes, so that a drain that times out returns the node.
 	Spared bool
@@ -27,17 +27,24 @@ type Permit struct {
 	KeepsJobs, KeepsPods planner.Wait
 }
 
-// closeNode cordons the node of a repair that has to wait. It stays closed until the repair ends.
+// ClosesEarly reports whether a request is how a person reports a fault: it takes one node out, now. Like a repair, it needs no budget
+// for the cordon.
+func ClosesEarly(m *fettlev1alpha1.Maintenance) bool {
+	isForNow := IsUrgent(m) && m.Spec.NotBefore == nil && !m.Spec.WhenIdle
+	return isForNow && !isRepair(m) && !m.Spec.Bulk && OnlyTakesOut(m)
+}
+
+// closeNode cordons the node of a Maintenance that has to wait. It stays closed until that ends.
 func (v *view) closeNode() {
 	if v.fleetWaits() || v.stoppedBy(planner.OtherController) {
 		return
 	}
-	if v.Permit.Closes && v.fault() == faultPresent {
+	if v.Permit.Closes && (ClosesEarly(v.m) || v.fault() == faultPresent) {
 		v.m.Status.CloseTime = cmp.Or(v.m.Status.CloseTime, &v.now)
 	}
 }
 
-// WaitsClosed reports whether a repair has cordoned its node and waits for its admission.
+// WaitsClosed reports whether a Maintenance has cordoned its node and waits for its admission.
 func WaitsClosed(m *fettlev1alpha1.Maintenance) bool {
 	return m.Status.CloseTime != nil && !m.Active() && !m.Finished()
 }

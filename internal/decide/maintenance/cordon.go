@@ -23,7 +23,7 @@ func DescribeCordon(m *fettlev1alpha1.Maintenance) string {
 // driver. The repair of a hardware fault does not count, because the driver is missing for a while after any reboot.
 func MayNeedDriver(m *fettlev1alpha1.Maintenance) bool {
 	if WaitsClosed(m) {
-		return true
+		return isRepair(m)
 	}
 	if m.Quarantines() {
 		return IsSafeToSwitchOff(m)

@@ -43,6 +43,16 @@ func IsEvictionDue(m *fettlev1alpha1.Maintenance, now time.Time) bool {
 	return m.Spec.EvictAfter != nil && !now.Before(m.Spec.EvictAfter.Time)
 }
 
+// PlansEviction reports whether a request has spec.evictAfter, and has yet to drain its node.
+func PlansEviction(m *fettlev1alpha1.Maintenance) bool {
+	return m.Spec.EvictAfter != nil && StartsWithDrain(m) && IsPending(m)
+}
+
+// IsPending reports whether a Maintenance is still wanted, and has requested no action.
+func IsPending(m *fettlev1alpha1.Maintenance) bool {
+	return !m.Finished() && !Acted(m) && !m.Spec.Cancelled && !isReleased(m)
+}
+
 // AwaitsIdleNode reports whether spec.whenIdle still applies.
 func AwaitsIdleNode(m *fettlev1alpha1.Maintenance, now time.Time) bool {
 	return m.Spec.WhenIdle && !IsEvictionDue(m, now)

@@ -75,8 +75,9 @@ func TestDefaultExpiryCountsFromTheLaterDate(t *testing.T) {
 	}
 }
 
-func TestOnlyARebootRequestedAfterItsDateRunsDuringAHold(t *testing.T) {
-	hold := with(repairing(holdStep), asRequest, notBefore(-30*time.Minute), afterAction).Maintenance
+func TestOnlyARebootRequestedAfterItsStartRunsDuringAHold(t *testing.T) {
+	hold := with(repairing(holdStep), asRequest, notBefore(-time.Hour), afterAction).Maintenance
+	hold.Status.StartTime = ago(30 * time.Minute)
 	hold.Status.Phase = fettlev1alpha1.MaintenanceOnHold
 	for age, want := range map[time.Duration]string{45 * time.Minute: "", 15 * time.Minute: hold.Name} {
 		reboot := with(repairing(rebootStep), asRequest, unadmitted).Maintenance

@@ -28,6 +28,7 @@ const (
 	EventPodEvicted  = "PodEvicted"
 	EventPodHit      = "PodHitByFault"
 	EventPodAwaited  = "PodAwaited"
+	EventPodSpared   = "EvictionCalledOff"
 )
 
 // Events returns the events for the change between two versions of a Maintenance.

@@ -61,13 +61,13 @@ func (v *view) isFormOf(c fettlev1alpha1.HostCheck, earlier fettlev1alpha1.Faili
 	return sameCheck && earlier.Reason == c.Reason
 }
 
-// recordKnownFaults stores which later faults do not count against planned work.
+// recordKnownFaults stores which later faults do not count against work that AnswersForHarm.
 func (v *view) recordKnownFaults() {
 	a := v.m.Status.Admission
 	if a == nil || v.Health.Node == nil {
 		return
 	}
-	if Acted(v.m) && !IsUrgent(v.m) {
+	if Acted(v.m) && AnswersForHarm(v.m) {
 		a.KnownFaults = planner.KnownFaults(a, v.Health.Node, v.Health.Host)
 	}
 }

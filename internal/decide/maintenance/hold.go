@@ -45,13 +45,13 @@ func mayRunDuringHold(m *fettlev1alpha1.Maintenance) bool {
 }
 
 // EnclosingHold returns the name of the hold in a node's history during which m may run, or "". That is only a reboot or a test that
-// was requested after the hold was due. A repair or an older request would surprise the person who works on the node.
+// was requested for that node after the hold began. Other work would surprise the person who works on the node.
 func EnclosingHold(m *fettlev1alpha1.Maintenance, history []*fettlev1alpha1.Maintenance) string {
 	if m.Finished() || !mayRunDuringHold(m) {
 		return ""
 	}
 	at := slices.IndexFunc(history, IsOnHold)
-	if at < 0 || m.CreationTimestamp.Time.Before(DueTime(history[at])) {
+	if at < 0 || !isRequestedDuring(m, history[at]) {
 		return ""
 	}
 	return history[at].Name

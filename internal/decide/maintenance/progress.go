@@ -25,7 +25,8 @@ func WithProgress(stored *fettlev1alpha1.Maintenance, s fettlev1alpha1.Maintenan
 	return s
 }
 
-// stateOf counts a hold, a quarantine that is the only step, and a withdrawn or skipped request as done.
+// stateOf counts a hold, a quarantine that is the only step, and a withdrawn request as done. So is one that release 0.7.0
+// has ended for a hold or a quarantine.
 func stateOf(s *fettlev1alpha1.MaintenanceStatus) progress.State {
 	switch s.Phase {
 	case fettlev1alpha1.MaintenanceSucceeded, fettlev1alpha1.MaintenanceSelfHealed, fettlev1alpha1.MaintenanceOnHold:

@@ -18,6 +18,12 @@ func IsUrgent(m *fettlev1alpha1.Maintenance) bool {
 // IsUrgentRepair reports whether a Maintenance repairs a fault, and is not planned work.
 func IsUrgentRepair(m *fettlev1alpha1.Maintenance) bool { return isRepair(m) && IsUrgent(m) }
 
+// AnswersForHarm reports whether a fault soon after a Maintenance counts towards a halt. That holds for planned work, and for requests
+// for several nodes.
+func AnswersForHarm(m *fettlev1alpha1.Maintenance) bool {
+	return !IsUrgent(m) || m.Spec.Bulk && !isRepair(m)
+}
+
 // FinishesJobs reports whether a Maintenance is the repair of a fault with which running jobs can finish.
 func FinishesJobs(m *fettlev1alpha1.Maintenance) bool {
 	return isRepair(m) && m.Spec.Repair.FinishJobs

@@ -124,6 +124,11 @@ func StepCordons(action fettlev1alpha1.StepAction) bool {
 // StartsWithDrain reports whether the first step that a Maintenance runs needs an empty node.
 func StartsWithDrain(m *fettlev1alpha1.Maintenance) bool { return stepKinds[firstAction(m)].cordons }
 
+// StartsWithReboot reports whether the first step that a Maintenance runs is a reboot.
+func StartsWithReboot(m *fettlev1alpha1.Maintenance) bool {
+	return firstAction(m) == fettlev1alpha1.StepReboot
+}
+
 func firstStep(m *fettlev1alpha1.Maintenance) int {
 	if !isRepair(m) {
 		return 0

@@ -114,7 +114,7 @@ func (q *requestQueue) takenBy(r *Request) (taken Wait, isFirm bool) {
 // work with a higher Rank, or a handover would repeat itself.
 func (q *requestQueue) canClaim(r *Request) bool {
 	_, isFirm := q.takenBy(r)
-	return r.Kind.Urgent() && !r.OnlyQuarantines && !isFirm && r.Wait == Wait{} && quotaWait(r.Quotas, q.drainedQuotas) == Wait{}
+	return r.rank() < RankPlanned && !r.OnlyQuarantines && !isFirm && r.Wait == Wait{} && quotaWait(r.Quotas, q.drainedQuotas) == Wait{}
 }
 
 // claimWait returns the wait of disruptive work whose node a request with a lower Rank has claimed, or the zero Wait.

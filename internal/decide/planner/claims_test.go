@@ -42,9 +42,10 @@ func TestNoWorkIsReleasedTwice(t *testing.T) {
 
 // frozenFleet is a fleet in which no job, drain or step ends and no time passes. Only the results of Admit change it.
 type frozenFleet struct {
-	random   *rand.Rand
-	nodes    []frozenNode
-	requests []*frozenRequest
+	// dates has its own source, so that foundLoops still draw the same work.
+	random, dates *rand.Rand
+	nodes         []frozenNode
+	requests      []*frozenRequest
 	// rollouts has a member for each node.
 	rollouts       [][]frozenMember
 	budget, hourly int
@@ -82,7 +83,7 @@ const (
 func (w *frozenFleet) oneIn(n int) bool { return w.random.IntN(n) == 0 }
 
 func newFrozenFleet(seed uint64) *frozenFleet {
-	w := &frozenFleet{random: rand.New(rand.NewPCG(seed, 1))}
+	w := &frozenFleet{random: rand.New(rand.NewPCG(seed, 1)), dates: rand.New(rand.NewPCG(seed, 2))}
 	w.budget = w.random.IntN(3)
 	w.hourly = w.random.IntN(3)
 	w.cordonsLinger = w.oneIn(2)
@@ -135,6 +136,8 @@ func (w *frozenFleet) drawRequest(step, node int) planner.Request {
 	}
 	r.Approved = true
 	r.Holds = w.oneIn(4)
+	r.Due = !r.WhenIdle && w.dates.IntN(3) == 0
+	r.ClosesEarly = r.Holds && kind.Urgent() && !r.WhenIdle
 	if w.oneIn(8) {
 		r.Wait.Reason = planner.NoAgent
 	}
@@ -202,7 +205,8 @@ func (w *frozenFleet) describeRequest(f *planner.Fleet, state *frozenRequest) pl
 	r := state.Request
 	n := &f.Nodes[r.Node]
 	hasJobs := w.nodes[r.Node].hasJobs
-	keepsJobs := !r.Kind.Urgent() || r.FinishesJobs
+	keepsJobs := !r.Due && (!r.Kind.Urgent() || r.FinishesJobs)
+	r.Closed = state.closed && !r.Active
 	n.StaysOnHold = n.StaysOnHold || r.DuringHold != ""
 	if r.Active || state.closed {
 		n.OnlyCordoned = true
@@ -216,7 +220,7 @@ func (w *frozenFleet) describeRequest(f *planner.Fleet, state *frozenRequest) pl
 		w.park(f, r.Node, r.Kind, keepsJobs, state.waited && !state.firm)
 		return r
 	}
-	n.AwaitsRepair = n.AwaitsRepair || state.closed
+	n.WaitsClosed = n.WaitsClosed || state.closed
 	r.Gate = w.gate
 	r.Busy = hasJobs && keepsJobs
 	if r.Busy && r.Kind.Urgent() && !r.OnlyQuarantines || r.WhenIdle && hasJobs {

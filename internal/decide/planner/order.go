@@ -14,11 +14,13 @@ const (
 	RankNow Rank = iota
 	// RankAfterJobs is that of urgent work that lets jobs finish.
 	RankAfterJobs
+	// rankDue is that of a planned request whose date has come.
+	rankDue
 	// RankPlanned is that of rollouts, and of other work that obeys windows.
 	RankPlanned
 )
 
-// RankOf returns the rank of any work.
+// RankOf returns the rank of any work that is not due.
 func RankOf(urgent, finishesJobs bool) Rank {
 	switch {
 	case !urgent:
@@ -29,7 +31,12 @@ func RankOf(urgent, finishesJobs bool) Rank {
 	return RankNow
 }
 
-func (r *Request) rank() Rank { return RankOf(r.Kind.Urgent(), r.FinishesJobs) }
+func (r *Request) rank() Rank {
+	if r.Due && !r.Kind.Urgent() {
+		return rankDue
+	}
+	return RankOf(r.Kind.Urgent(), r.FinishesJobs)
+}
 
 // precedence orders the planned work that has not been admitted before.
 type precedence struct {

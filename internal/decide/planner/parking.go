@@ -6,11 +6,11 @@ import (
 )
 
 // Parking describes admitted work that has not started its drain because of protected pods. Such a node still runs them,
-// so it does not count against urgent work. In return it needs budget again before its drain.
+// so it does not count against urgent or due work. In return it needs budget again before its drain.
 type Parking struct {
 	State ParkingState
 	Kind  Kind
-	// Yields is true if the work can release the node for urgent work.
+	// Yields is true if the work can release the node for a lower Rank.
 	Yields bool
 	// Stuck is true for work that is not parked, but has waited for StuckTime for its drain, its agent or another controller.
 	// Its node keeps its budget, and counts as one that will not return by itself.

@@ -1,6 +1,7 @@
 package planner_test
 
 import (
+	"slices"
 	"testing"
 
 	"github.com/fettle-dev/fettle/internal/decide/planner"
@@ -152,5 +153,70 @@ func TestRequestThatWaitsForItsRackLeavesItsNodeToTheRepair(t *testing.T) {
 	})
 	if d.Requests[0] != (planner.Wait{}) || d.Requests[1].Reason != planner.BudgetSpent {
 		t.Errorf("the repair and the reboots wait for %+v", d.Requests)
+	}
+}
+
+func TestDueRequestRanksBetweenUrgentAndPlannedWork(t *testing.T) {
+	for name, tc := range map[string]struct {
+		holder    planner.Request
+		due       bool
+		overtakes bool
+	}{
+		"planned work":                    {planner.Request{Kind: planner.PlannedRepair}, true, true},
+		"planned work, before the date":   {planner.Request{Kind: planner.PlannedRepair}, false, false},
+		"another due request":             {planner.Request{Kind: planner.PlannedRequest, Due: true}, true, false},
+		"urgent work that waits for jobs": {planner.Request{Kind: planner.UrgentRequest, FinishesJobs: true}, true, false},
+	} {
+		f := newFleet(1)
+		f.Nodes[0].Parking = planner.Parking{State: planner.ParkedForPods, Kind: tc.holder.Kind, Yields: true}
+		tc.holder.Name, tc.holder.Active = "holder", true
+		f.Requests = []planner.Request{tc.holder, {Name: "dated", Kind: planner.PlannedRequest, Due: tc.due}}
+		if got := planner.Admit(f).Parked[0]; (got.Reason == planner.MaintenanceOpen) != tc.overtakes {
+			t.Errorf("%s: the holder waits for %+v", name, got)
+		}
+	}
+}
+
+func TestDueRequestGetsTheBudgetOfParkedNodesAfterUrgentWork(t *testing.T) {
+	f := newFleet(5, newRollout("a", 100, 5, 5))
+	f.Budget = &planner.Budget{Max: 2}
+	for i := range 2 {
+		f.Rollouts[0].Members[i].State = planner.Working
+		f.Nodes[i].Unavailable, f.Nodes[i].OnlyCordoned = true, true
+		f.Nodes[i].Parking = planner.Parking{State: planner.ParkedForPods, Kind: planner.DisruptiveRollout, Yields: true}
+	}
+	f.Requests = []planner.Request{
+		{Name: "a", Node: 2, Kind: planner.PlannedRequest, Due: true},
+		{Name: "b", Node: 3, Kind: planner.PlannedRequest, Due: true},
+		{Name: "c", Node: 4, Kind: planner.UrgentRequest, FinishesJobs: true},
+	}
+	if got := planner.Admit(f).Requests; got[0].Reason != "" || got[1].Reason != planner.BudgetSpent || got[2].Reason != "" {
+		t.Errorf("the requests wait for %+v", got)
+	}
+}
+
+func TestRequestClosesEarlyOnlyForTheBudget(t *testing.T) {
+	for name, tc := range map[string]struct {
+		nodes  int
+		change func(*planner.Fleet)
+		want   []bool
+	}{
+		"a small pool":        {4, func(*planner.Fleet) {}, []bool{true, false, false}},
+		"a fifth of the pool": {14, func(*planner.Fleet) {}, []bool{true, true, false}},
+		"one is closed":       {14, func(f *planner.Fleet) { f.Requests[2].Closed = true }, []bool{true, false, false}},
+		"two pools":           {5, func(f *planner.Fleet) { f.Nodes[3].GPUPool = true }, []bool{true, false, true}},
+		"a pause":             {14, func(f *planner.Fleet) { f.Pause = "paused" }, []bool{false, false, false}},
+		"another controller":  {4, func(f *planner.Fleet) { f.Nodes[1].Foreign = "kured" }, []bool{false, true, false}},
+	} {
+		f := newFleet(tc.nodes)
+		f.Budget = &planner.Budget{Max: 1}
+		f.Nodes[0].Unavailable = true
+		for i, name := range []string{"a", "b", "c"} {
+			f.Requests = append(f.Requests, planner.Request{Name: name, Node: i + 1, Kind: planner.UrgentRequest, Holds: true, ClosesEarly: true})
+		}
+		tc.change(&f)
+		if got := planner.Admit(f).MayClose; !slices.Equal(got, tc.want) {
+			t.Errorf("%s: got %v", name, got)
+		}
 	}
 }

@@ -1,10 +1,13 @@
 package planner
 
-// NodeQuarantined means that the work skips the node, because a technician may be working on it.
+// NodeQuarantined means that the work waits for the end of a quarantine, because a technician may be working on the node.
 const NodeQuarantined Reason = "NodeQuarantined"
 
-// NodeOnHold means that a request for several nodes skips the node, for the same reason.
+// NodeOnHold means that a request waits for the end of a hold, for the same reason.
 const NodeOnHold Reason = "NodeOnHold"
+
+// AwaitsTechnician reports whether the reason is NodeQuarantined or NodeOnHold.
+func (r Reason) AwaitsTechnician() bool { return r == NodeQuarantined || r == NodeOnHold }
 
 // Skipped reports whether the node's work waits for the end of its quarantine. The rollout can complete without it.
 func (s NodeSummary) Skipped() bool { return s.State == Idle && s.Unable.Reason == NodeQuarantined }

@@ -11,8 +11,8 @@ import (
 	"github.com/fettle-dev/fettle/internal/reasons"
 )
 
-// cause is what Maintenances have in common if one halt stops them: a rule, or the reason of planned requests. Urgent requests
-// have the zero cause.
+// cause is what Maintenances have in common if one halt stops them: a rule, or the reason of requests. An urgent request for
+// one node has the zero cause.
 type cause struct{ policy, rule, reason string }
 
 // canHalt reports whether a halt can stop the Maintenances that have a cause.
@@ -22,7 +22,7 @@ func causeOf(m *fettlev1alpha1.Maintenance) cause {
 	switch r := m.Spec.Repair; {
 	case r != nil:
 		return cause{policy: r.Policy, rule: r.Rule}
-	case maintenance.IsUrgent(m):
+	case !maintenance.AnswersForHarm(m):
 		return cause{}
 	}
 	return cause{reason: m.Spec.Reason}
@@ -67,7 +67,7 @@ func (f Fleet) findHalt(all []*fettlev1alpha1.Maintenance, resumed time.Time, wi
 	return harm.Find(work, window)
 }
 
-// requestHalts returns the halts of planned requests by their reason.
+// requestHalts returns the halts of requests by their reason.
 func (f Fleet) requestHalts() map[string]harm.Halt {
 	byReason := map[string][]*fettlev1alpha1.Maintenance{}
 	for _, history := range f.History {

@@ -14,7 +14,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/decide/record"
 )
 
-// ObserveLateFaults finds the faults that have followed planned Maintenances. It returns the annotations that must be written, and
+// ObserveLateFaults finds the faults that have followed Maintenances. It returns the annotations that must be written, and
 // puts copies that have them into History.
 func (f Fleet) ObserveLateFaults(nodes *harm.Fleet) (changes []Annotation) {
 	if f.mayMissHarm() { // a node whose Maintenance is still missing would count as untouched
@@ -60,7 +60,7 @@ func (e excuses) add(m *fettlev1alpha1.Maintenance, delta int) {
 // lateFaultAfter returns the LateFaultAnnotation that a Maintenance must have. watched is false if it can have none.
 func (f Fleet) lateFaultAfter(m *fettlev1alpha1.Maintenance, nodes *harm.Fleet, excused excuses) (value string, watched bool) {
 	returned := returnTime(m)
-	if returned.IsZero() || maintenance.IsUrgent(m) {
+	if returned.IsZero() || !maintenance.AnswersForHarm(m) {
 		return "", false
 	}
 	late, found := decode[harm.Record](m, fettlev1alpha1.LateFaultAnnotation)

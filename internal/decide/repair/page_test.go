@@ -53,6 +53,7 @@ var events = [][4]string{
 	{maintenance.EventFailedPart, "Warning", "Node", "the node has a part that has failed on another node"},
 	{maintenance.EventPodHit, "Warning", "The pod's controller, or else the Pod", "the pod has a faulty GPU, or has failed with one"},
 	{maintenance.EventPodAwaited, "Normal or Warning", "The pod's controller, or else the Pod", "work on the node waits for the pod; it is a warning if the pod has crashed on a faulty GPU and cannot be evicted"},
+	{maintenance.EventPodSpared, "Normal", "The pod's controller, or else the Pod", "a request has ended or lost its date, so the [announced eviction](requests.md#what-a-jobs-owner-sees) does not happen"},
 	{maintenance.EventPodEvicted, "Normal or Warning", "The pod's controller, or else the Pod", "Fettle evicted or deleted the pod; it is a warning for urgent work and for a pod that has crashed on a faulty GPU"},
 	{"RepairHalted", "Warning", "RepairPolicy", "the condition `RuleHalted` was added"},
 	{"RepairSharedCause", "Warning", "RepairPolicy", "the condition `SharedCause` was added"},

@@ -88,7 +88,7 @@ func (c *Cluster) groupRequests(f *planner.Fleet, state repair.Fleet, requests [
 		r := &f.Requests[i]
 		n := &f.Nodes[r.Node]
 		key := causeInRack{rackCause(m), n.Rack}
-		if key.cause == "" || key.rack == "" || r.Holds {
+		if key.cause == "" || key.rack == "" || r.Holds || r.Wait.Reason.AwaitsTechnician() {
 			continue
 		}
 		r.RackCause = key.cause

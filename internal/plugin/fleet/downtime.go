@@ -230,8 +230,8 @@ func (o *Objects) MaintenanceWork(node *corev1.Node, history []*fettlev1alpha1.M
 
 // waitingWork returns the work of a repair that has only closed its node, and expects it to keep running.
 func waitingWork(node *corev1.Node, history []*fettlev1alpha1.Maintenance) LastWork {
-	m := ClosingRepair(node, history)
-	if m == nil || !expectsRunningNode(m) {
+	m := ClosedWhileWaiting(node, history)
+	if m == nil || m.Spec.Repair == nil || !expectsRunningNode(m) {
 		return LastWork{}
 	}
 	return LastWork{Downtime: Downtime{Work: "repair " + m.Name}, source: maintenanceSource(m), Started: m.Status.CloseTime.Time, waits: true}

@@ -17,7 +17,7 @@ func maintenanceFinding(node *corev1.Node, host *fettlev1alpha1.Host, history []
 	if quarantines := QuarantinesOf(node, history); len(quarantines) > 0 {
 		return quarantineFinding(quarantines, faults.Of(node, host))
 	}
-	if m := ClosingRepair(node, history); m != nil {
+	if m := ClosedWhileWaiting(node, history); m != nil {
 		n = Node{Verdict: InMaintenance, Reason: string(m.Status.Phase), Source: maintenanceSource(m), Message: m.Spec.Reason, Since: m.Status.CloseTime.Time, Maintenance: m.Name}
 		n.Repairing = repairedFault(m)
 		n.queued = !maintenance.AwaitsProtectedPods(m)
@@ -50,8 +50,8 @@ func repairedFault(m *fettlev1alpha1.Maintenance) string {
 	return faults.Name(maintenance.FaultOf(m))
 }
 
-// ClosingRepair returns a repair that has cordoned a node and waits for its admission, or nil.
-func ClosingRepair(node *corev1.Node, history []*fettlev1alpha1.Maintenance) *fettlev1alpha1.Maintenance {
+// ClosedWhileWaiting returns a Maintenance that has cordoned a node and waits for its admission, or nil.
+func ClosedWhileWaiting(node *corev1.Node, history []*fettlev1alpha1.Maintenance) *fettlev1alpha1.Maintenance {
 	for _, m := range history {
 		if m.Status.NodeUID == node.UID && maintenance.WaitsClosed(m) {
 			return m

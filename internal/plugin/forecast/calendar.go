@@ -99,7 +99,7 @@ func (s *simulation) finishMaintenance(r planner.Request) {
 	if _, own := nodemeta.OwnCordon(node); own && node.Annotations[fettlev1alpha1.MaintenanceAnnotation] == r.Name {
 		s.fleet.Nodes[r.Node].Unavailable = false
 		s.fleet.Nodes[r.Node].NotReady = false
-		s.fleet.Nodes[r.Node].AwaitsRepair = false
+		s.fleet.Nodes[r.Node].WaitsClosed = false
 		s.fleet.Nodes[r.Node].Faulty = false
 	}
 }

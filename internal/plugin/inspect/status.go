@@ -122,6 +122,7 @@ var statusSections = []struct {
 	{"Rollouts", rolloutLines, false},
 	{"Repairs", repairLines, true},
 	{"Maintenance", maintenanceLines, true},
+	{"Requests", requestLines, true},
 	{"Silences", silenceLines, true},
 	{"Expected", func(st *status.Status) []string { return entryLines(st.Expected) }, true},
 	{"Warnings", func(st *status.Status) []string { return entryLines(st.Warnings) }, true},
@@ -277,6 +278,13 @@ func maintenanceLines(st *status.Status) []string {
 		return nil
 	}
 	return []string{strings.Join(counts, ", ")}
+}
+
+func requestLines(st *status.Status) (lines []string) {
+	for _, p := range st.Requests {
+		lines = append(lines, status.DescribeProgress(p))
+	}
+	return lines
 }
 
 func entryLines(entries []status.Problem) (lines []string) {

@@ -2,53 +2,61 @@ package maintain
 
 import (
 	"cmp"
-	"encoding/json"
 	"io"
 	"strings"
 	"testing"
 	"time"
 
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/plugin/session"
 )
 
-func TestParseMoment(t *testing.T) {
+func TestParseFuture(t *testing.T) {
 	berlin, err := time.LoadLocation("Europe/Berlin")
 	if err != nil {
 		t.Fatal(err)
 	}
 	now := time.Date(2027, 3, 25, 9, 30, 0, 0, berlin) // a Thursday; summer time begins on Sunday
 	for text, want := range map[string]string{
-		"2027-03-26 10:00":            "Fri 2027-03-26 10:00 CET",
-		" 2027-03-26T8:05:09 ":        "Fri 2027-03-26 08:05:09 CET",
-		"Thu 10:00":                   "Thu 2027-03-25 10:00 CET",
-		"thursday 9:30":               "Thu 2027-04-01 09:30 CEST",
-		"Mon 10:00":                   "Mon 2027-03-29 10:00 CEST",
-		"Sun 02:30":                   "Sun 2027-03-28 03:30 CEST",
-		"Mon 10:00 UTC":               "Mon 2027-03-29 12:00 CEST",
-		"Wed 23:00 Pacific/Honolulu":  "Thu 2027-03-25 10:00 CET",
-		"2027-03-26 10:00 -08:00":     "Fri 2027-03-26 19:00 CET",
-		"2027-03-26 10:00+0530":       "Fri 2027-03-26 05:30 CET",
-		"2027-03-26T10:00Z":           "Fri 2027-03-26 11:00 CET",
-		"2027-03-26T10:00:00.5+02:00": "Fri 2027-03-26 09:00 CET",
-		"Mon 2027-03-29 10:00 CEST":   "Mon 2027-03-29 10:00 CEST",
-		"90m":                         "Thu 2027-03-25 11:00 CET",
-		"3d":                          "Sun 2027-03-28 10:30 CEST",
-		"2027-03-25 09:30":            "is not in the future",
-		"2026-01-01T00:00:00Z":        "Thu 2026-01-01 01:00 CET is not in the future; it is now Thu 2027-03-25 09:30 CET",
-		"-1h":                         "is not in the future",
-		"0":                           "is not in the future",
-		"Tue 2027-03-29 10:00":        "2027-03-29 is a Monday",
-		"Fri 10:00 PST":               "unknown time zone",
-		"Fri 10:00pm":                 "unknown time zone",
-		"2027-02-30 10:00":            "must be a time",
-		"Fri 25:00":                   "must be a time",
-		"T 10:00":                     "must be a time",
-		"10:00":                       "must be a time",
-		"2027-03-26":                  "must be a time",
-		"":                            "must be a time",
+		"2027-03-26 10:00":                "Fri 2027-03-26 10:00 CET",
+		" 2027-03-26T8:05:09 ":            "Fri 2027-03-26 08:05:09 CET",
+		"Thu 10:00":                       "Thu 2027-03-25 10:00 CET",
+		"thursday 9:30":                   "Thu 2027-04-01 09:30 CEST",
+		"Mon 10:00":                       "Mon 2027-03-29 10:00 CEST",
+		"Sun 02:30":                       "Sun 2027-03-28 03:30 CEST",
+		"Mon 10:00 UTC":                   "Mon 2027-03-29 12:00 CEST",
+		"Wed 23:00 Pacific/Honolulu":      "Thu 2027-03-25 10:00 CET",
+		"2027-03-26 10:00 -08:00":         "Fri 2027-03-26 19:00 CET",
+		"2027-03-26 10:00+0530":           "Fri 2027-03-26 05:30 CET",
+		"2027-03-26T10:00Z":               "Fri 2027-03-26 11:00 CET",
+		"2027-03-26T10:00:00.5+02:00":     "Fri 2027-03-26 09:00 CET",
+		"Mon 2027-03-29 10:00 CEST":       "Mon 2027-03-29 10:00 CEST",
+		"90m":                             "Thu 2027-03-25 11:00 CET",
+		"3d":                              "Sun 2027-03-28 10:30 CEST",
+		"2027-03-25 09:30":                "is not in the future",
+		"2026-01-01T00:00:00Z":            "Thu 2026-01-01 01:00 CET is not in the future; it is now Thu 2027-03-25 09:30 CET",
+		"-1h":                             "is not in the future",
+		"0":                               "is not in the future",
+		"Tue 2027-03-29 10:00":            "2027-03-29 is a Monday",
+		"Fri 10:00 PST":                   "unknown time zone",
+		"Fri 10:00pm":                     "unknown time zone",
+		"2027-02-30 10:00":                "must be a time",
+		"Fri 25:00":                       "must be a time",
+		"T 10:00":                         "must be a time",
+		"10:00":                           "must be a time",
+		"01/02/2037 08:00":                "must be a time",
+		"14 Foo 2037 06:00":               "must be a time",
+		"2027-03-26":                      "Fri 2027-03-26 00:00 CET",
+		"14 Jan 2037 06:00:00 GMT":        "Wed 2037-01-14 07:00 CET",
+		"4 Jan 2037 06:00:00 GMT":         "Sun 2037-01-04 07:00 CET",
+		"Wed, 14 Jan 2037 06:00:00 GMT":   "Wed 2037-01-14 07:00 CET",
+		"Wed, 14 Jan 2037 06:00:00 -0700": "Wed 2037-01-14 14:00 CET",
+		"Thu, 14 Jan 2037 06:00:00 GMT":   "is a Wednesday",
+		"":                                "must be a time",
 	} {
-		at, err := parseMoment(text, now)
+		at, err := parseFuture(text, now)
 		got := formatMoment(at)
 		if err != nil {
 			got = err.Error()
@@ -61,7 +69,8 @@ func TestParseMoment(t *testing.T) {
 
 func TestDateFlags(t *testing.T) {
 	for flags, want := range map[string]string{
-		"--expires 3d": "",
+		"--expires 3d":                                  "",
+		"--not-before 3d --evict-after none":            "",
 		"--not-before 2d --evict-after 2d --expires 3d": "",
 		"--drain-timeout 1d --wait --timeout 2d":        "",
 		"--not-before 3d --expires 2d":                  "can never start",
@@ -70,43 +79,10 @@ func TestDateFlags(t *testing.T) {
 	} {
 		cmd := hold.command(session.New(session.DefaultProgram, strings.NewReader(""), io.Discard, io.Discard))
 		err := cmd.ParseFlags(strings.Fields(flags))
-		value := func(name string) moment { return *cmd.Flag(name).Value.(*moment) }
-		err = cmp.Or(err, (&dates{value("not-before"), value("evict-after"), value("expires")}).validateDates())
+		at := func(name string) *metav1.Time { return cmd.Flag(name).Value.(*date).at }
+		err = cmp.Or(err, validateDates(&fettlev1alpha1.MaintenanceSpec{NotBefore: at(notBeforeFlag), EvictAfter: at(evictAfterFlag), Expires: at(expiresFlag)}))
 		if (err == nil) != (want == "") || err != nil && !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: got %v", flags, err)
-		}
-	}
-}
-
-func TestRepeatedRequestChangesItsDates(t *testing.T) {
-	day := func(n int) moment { return moment{time.Date(2030, 1, n, 0, 0, 0, 0, time.UTC)} }
-	const (
-		starts = `spec: {notBefore: "2030-01-03T00:00:00Z"}`
-		evicts = `spec: {evictAfter: "2030-01-05T00:00:00Z"}`
-		urgent = `spec: {urgency: Urgent}`
-		today  = `"notBefore":"2030-01-02T00:00:00Z"`
-	)
-	type parts = []string
-	for name, test := range map[string]struct {
-		earlier      parts
-		request      request
-		want, result string
-	}{
-		"the same dates":          {parts{starts, evicts}, request{dates: dates{notBefore: day(3), evictAfter: day(5)}}, `{}`, ""},
-		"another start":           {parts{starts}, request{dates: dates{notBefore: day(4)}}, `{"notBefore":"2030-01-04T00:00:00Z"}`, "now does not start before Fri 2030-01-04 00:00 UTC"},
-		"a first deadline":        {nil, request{dates: dates{evictAfter: day(5)}}, `{"evictAfter":"2030-01-05T00:00:00Z"}`, "now evicts protected pods after Sat"},
-		"another expiry":          {nil, request{dates: dates{expires: day(9)}}, `{"expires":"2030-01-09T00:00:00Z"}`, "now expires on Wed"},
-		"no expiry":               {parts{`spec: {expires: "2030-01-09T00:00:00Z"}`}, request{}, `{}`, ""},
-		"no start":                {parts{starts}, request{}, `{` + today + `}`, "no longer waits for its date"},
-		"a start that has passed": {parts{`spec: {notBefore: "2030-01-01T00:00:00Z"}`}, request{}, `{}`, ""},
-		"no deadline":             {parts{evicts}, request{}, `{"evictAfter":null,` + today + `}`, "no longer evicts"},
-		"urgent at once":          {parts{evicts, urgent, active}, request{urgent: true}, `{"evictAfter":null}`, "without a wait"},
-		"urgent keeps its pods":   {parts{evicts, urgent}, request{}, `{}`, ""},
-		"it has begun":            {parts{active, acted}, request{dates: dates{notBefore: day(4)}}, `{}`, ""},
-	} {
-		spec, result := test.request.changesTo(parse("m", append(parts{aReboot}, test.earlier...)...), day(2).Time)
-		if got, _ := json.Marshal(spec); string(got) != test.want || !strings.Contains(result, test.result) {
-			t.Errorf("%s: got %s and %q", name, got, result)
 		}
 	}
 }

@@ -18,7 +18,7 @@ import (
 )
 
 func newFaults(s *session.Session) *cobra.Command {
-	period := &since{text: "7d", ago: 7 * 24 * time.Hour}
+	period := &since{text: "7d"}
 	var all bool
 	var sel selection
 	cmd := &cobra.Command{

@@ -23,8 +23,7 @@ var gpuTest = requestVerb{
 	step:  fettlev1alpha1.MaintenanceStep{TestGPUs: &fettlev1alpha1.GPUTest{}},
 	short: "Drain nodes and test their GPUs under load",
 	long: `Drain nodes, test their NVIDIA GPUs under load, and uncordon them. A node whose GPU fails is quarantined. A node that
-cannot be tested is not drained, and its Maintenance ends as NotTested.
-A node that is on hold or quarantined is skipped, unless you name only that node. It then stays on hold or quarantined.
+cannot be tested is not drained, and its Maintenance ends as NotTested.` + technicianHelp + `
 
 --wait prints the result of each GPU, and exits with 2 unless all have passed. For several nodes, it prints only the
 GPUs of those that have failed; -o wide prints all. The duration of a request cannot be changed.`,
@@ -41,13 +40,12 @@ GPUs of those that have failed; -o wide prints all. The duration of a request ca
 }
 
 // checkDuration returns an error if a test repeats a request with another duration, because steps cannot be changed.
-func (r *request) checkDuration(s *session.Session, history map[string][]*fettlev1alpha1.Maintenance, nodes []string) error {
-	for _, node := range nodes {
-		earlier := repeated(r.newMaintenance(node), history[node])
-		if earlier != nil && !r.hasStepOf(earlier) {
+func (r *request) checkDuration(s *session.Session, orders []order) error {
+	for _, o := range orders {
+		if earlier := o.earlier; earlier != nil && !r.hasStepOf(earlier) {
 			was := earlier.Spec.Steps[0].TestGPUs.Load()
 			return fmt.Errorf("the test of node %s for this reason is already requested with --duration=%s; give that duration or another reason, or first run: %s",
-				node, was, s.Hints().Plugin("cancel", "maintenance/"+earlier.Name))
+				earlier.Spec.NodeName, was, s.Hints().Plugin("cancel", "maintenance/"+earlier.Name))
 		}
 	}
 	return nil
@@ -75,13 +73,13 @@ func warnOfUntestable(ctx context.Context, s *session.Session, c client.Client, 
 	return byCause[""]
 }
 
-// printGPUTests prints the results of the tests that have ended. skipped are the selected nodes that got no request.
-func (t *tracker) printGPUTests(skipped []string) {
-	several := len(t.entries)+len(skipped) > 1
-	nodes := map[fettlev1alpha1.GPUTestOutcome][]string{fettlev1alpha1.GPUNotTested: skipped}
+// printGPUTests prints the results of the tests that have ended. One that waits for a release counts as not tested.
+func (t *tracker) printGPUTests() {
+	several := len(t.entries) > 1
+	nodes := map[fettlev1alpha1.GPUTestOutcome][]string{}
 	for _, e := range t.entries {
 		result := e.Status.GPUTest
-		if e.outcome == pending {
+		if e.isUnderWay() {
 			continue
 		}
 		if result == nil {
@@ -103,17 +101,4 @@ func (t *tracker) printGPUTests(skipped []string) {
 			t.printf("%s: %s (%s)", outcome, fleet.Count(len(names), "node"), text.Some(names, maxNames))
 		}
 	}
-}
-
-// awaitsResults reports whether the command waits for the results of tests.
-func (r *request) awaitsResults(s *session.Session) bool {
-	return r.step.TestGPUs != nil && r.wait && !s.DryRun
-}
-
-// failIfUntested returns an error if the command waits for the results of nodes that it has skipped.
-func (r *request) failIfUntested(s *session.Session, skipped []string) error {
-	if !r.awaitsResults(s) || len(skipped) == 0 {
-		return nil
-	}
-	return session.Exit(session.ExitAttention, fmt.Errorf("the test has skipped %s", operate.DescribeNodes(skipped)))
 }

@@ -33,7 +33,6 @@ func TestWaitForAGPUTestSucceedsOnlyIfItPasses(t *testing.T) {
 		"passed":     {parse("m", aTest, finished), reached},
 		"failed":     {parse("m", aTest, quarantined), missed},
 		"not tested": {parse("m", aTest, cancelled, `status: {reason: NotTested}`), missed},
-		"skipped":    {parse("m", aTest, cancelled, `status: {reason: NodeOnHold}`), missed},
 	} {
 		if got := gpuTest.goal.check(test.m); got != test.want {
 			t.Errorf("%s: got the outcome %d, want %d", name, got, test.want)
@@ -54,7 +53,9 @@ func TestRepeatedGPUTestMustHaveTheSameDuration(t *testing.T) {
 	} {
 		s, _ := capture()
 		r := &request{requestVerb: gpuTest, options: options{reason: "r"}, duration: test.duration}
-		err := r.checkDuration(s, map[string][]*fettlev1alpha1.Maintenance{"a": {test.earlier}}, []string{"a"})
+		orders, err := r.orders(map[string][]*fettlev1alpha1.Maintenance{"a": {test.earlier}}, []string{"a"}, time.Now())
+		must.NoError(t, err)
+		err = r.checkDuration(s, orders)
 		if (err != nil) != test.rejected || err != nil && !strings.Contains(err.Error(), "cancel maintenance/m") {
 			t.Errorf("%s: got %v", name, err)
 		}
@@ -67,16 +68,6 @@ func TestShortPassDoesNotReplaceALongGPUTest(t *testing.T) {
 		r := &request{requestVerb: gpuTest, options: options{reason: "r"}, duration: duration, bulk: true}
 		if got := r.skipDone(s, []fettlev1alpha1.Maintenance{*parse("m", aTest, finished)}, []string{"a", "b"}); strings.Join(got, " ") != want {
 			t.Errorf("%s: got the nodes %q", duration, got)
-		}
-	}
-}
-
-func TestGPUTestDuringAHoldRepeatsNoneThatWaitsForTheRelease(t *testing.T) {
-	hold := parse("hold", aHold, active, acted, `{metadata: {creationTimestamp: "2026-01-02T00:00:00Z"}, status: {phase: OnHold, admission: {drained: true}}}`)
-	for day, want := range map[string]bool{"01": false, "03": true} {
-		earlier := parse("m", aTest, `metadata: {creationTimestamp: "2026-01-`+day+`T00:00:00Z"}`)
-		if got := repeated(parse("", aTest), []*fettlev1alpha1.Maintenance{earlier, hold}) != nil; got != want {
-			t.Errorf("a test of day %s is repeated: %t", day, got)
 		}
 	}
 }
@@ -103,22 +94,22 @@ func TestResultsOfGPUTests(t *testing.T) {
 	several := []*entry{
 		ended("a", "Passed"), ended("b", "Failed"), ended("c", "NotTested"),
 		{outcome: missed, Maintenance: parse("m", `spec: {nodeName: expired}`)}, {Maintenance: parse("m", `spec: {nodeName: running}`)},
+		{Maintenance: parse("m", awaitsRelease, `spec: {nodeName: held}`)},
 	}
 	for name, test := range map[string]struct {
 		entries []*entry
-		skipped []string
 		output  session.Format
 		want    []string
 	}{
-		"one node": {several[:1], nil, session.Table, []string{"Node a:", "gpu-of-a", " forged", "!1 node", "!\x1b"}},
-		"several nodes": {several, []string{"held"}, session.Table,
-			[]string{"Node b:", "gpu-of-b", "Passed: 1 node (a)", "NotTested: 3 nodes (held, c, expired)", "Failed: 1 node (b)", "!gpu-of-a", "!running"}},
-		"wide": {several, nil, session.Wide, []string{"gpu-of-a", "gpu-of-b", "gpu-of-c"}},
+		"one node": {several[:1], session.Table, []string{"Node a:", "gpu-of-a", " forged", "!1 node", "!\x1b"}},
+		"several nodes": {several, session.Table,
+			[]string{"Node b:", "gpu-of-b", "Passed: 1 node (a)", "NotTested: 3 nodes (c, expired, held)", "Failed: 1 node (b)", "!gpu-of-a", "!running"}},
+		"wide": {several, session.Wide, []string{"gpu-of-a", "gpu-of-b", "gpu-of-c"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s, out := capture()
 			s.Output = test.output
-			(&tracker{s: s, entries: test.entries}).printGPUTests(test.skipped)
+			(&tracker{s: s, entries: test.entries}).printGPUTests()
 			fleettest.InOrder(t, out.String(), test.want...)
 		})
 	}

@@ -12,7 +12,8 @@ import (
 
 func TestSince(t *testing.T) {
 	now := time.Date(2020, 3, 2, 0, 0, 0, 0, time.UTC)
-	for text, hours := range map[string]float64{"90m": 1.5, "1.5h": 1.5, "1d12h": 36, "1w": 168, "2020-03-01": 24, "2020-03-01T08:00:00+02:00": 18} {
+	for text, hours := range map[string]float64{"90m": 1.5, "1.5h": 1.5, "1d12h": 36, "1w": 168, "2020-03-01": 24, "2020-03-01T08:00:00+02:00": 18,
+		"Sun 06:00 UTC": 18, "1 Mar 2020 06:00:00 GMT": 18, now.Add(-time.Hour).Local().Format("2006-01-02 15:04"): 1} {
 		var s since
 		if err := s.Set(text); err != nil || now.Sub(s.from(now)).Hours() != hours {
 			t.Errorf("%s: got %s and error %v", text, s.from(now), err)

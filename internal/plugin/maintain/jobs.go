@@ -3,23 +3,23 @@ package maintain
 import (
 	"cmp"
 	"context"
-	"slices"
 
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/decide/eviction"
+	"github.com/fettle-dev/fettle/internal/decide/maintenance"
 	"github.com/fettle-dev/fettle/internal/decide/view"
 	"github.com/fettle-dev/fettle/internal/plugin/fleet"
 	"github.com/fettle-dev/fettle/internal/plugin/session"
 	"github.com/fettle-dev/fettle/internal/text"
 )
 
-// maxBusyNodes is the number of nodes whose protected pods a command names.
-const maxBusyNodes = 10
+// maxBusyNodes is the number of nodes whose protected pods a command names without -o wide.
+const maxBusyNodes = 3
 
-// announceJobs prints the jobs of the nodes, and what the request does about them.
-func (r *request) announceJobs(ctx context.Context, s *session.Session, c client.Client, nodes []string) {
+// announceJobs prints the jobs of the nodes, and what the requests do about them.
+func announceJobs(ctx context.Context, s *session.Session, c client.Client, requests []*fettlev1alpha1.Maintenance) {
 	var policy fettlev1alpha1.FleetPolicy
 	err := client.IgnoreNotFound(c.Get(ctx, client.ObjectKey{Name: fettlev1alpha1.FleetPolicyName}, &policy))
 	chosen := eviction.FleetJobs(&policy.Spec)
@@ -28,8 +28,8 @@ func (r *request) announceJobs(ctx context.Context, s *session.Session, c client
 		s.Warnf("every pod is protected until you correct the FleetPolicy: %v", invalid[0])
 	}
 	only := ""
-	if len(nodes) == 1 {
-		only = nodes[0]
+	if len(requests) == 1 {
+		only = requests[0].Spec.NodeName
 	}
 	var each []view.Jobs
 	for _, selector := range append(selectors, chosen.Unnamed()) {
@@ -40,25 +40,31 @@ func (r *request) announceJobs(ctx context.Context, s *session.Session, c client
 		s.Warnf("cannot show the protected pods: %v", err)
 	}
 	jobs := view.MergeJobs(each)
-	busy := slices.DeleteFunc(slices.Clone(nodes), func(node string) bool { return len(jobs.ByNode[node]) == 0 })
-	for _, node := range busy[:min(len(busy), maxBusyNodes)] {
-		s.Warnf("node %s has protected pods: %s", node, jobs.Wait(node).Detail)
+	busy := fleet.Where(requests, func(m *fettlev1alpha1.Maintenance) bool { return len(jobs.ByNode[m.Spec.NodeName]) > 0 })
+	var effects nodeGroups
+	var unlimited *fettlev1alpha1.Maintenance
+	for i, m := range busy {
+		node := m.Spec.NodeName
+		if i < maxBusyNodes || s.Output == session.Wide {
+			s.Warnf("node %s has protected pods: %s", node, jobs.Wait(node).Detail)
+		}
+		effects.add(effectOnJobs(m), node)
+		if m.Spec.EvictAfter == nil && (m.Spec.WhenIdle || !maintenance.IsUrgent(m)) {
+			unlimited = cmp.Or(unlimited, m)
+		}
 	}
-	if len(busy) > 0 {
-		s.Warnf("on %s, %s", fleet.Count(len(busy), "busy node"), r.effectOnJobs())
-	}
-	waitsWithoutLimit := r.evictAfter.IsZero() && (r.whenIdle || !r.urgent)
-	if len(busy) > 0 && waitsWithoutLimit {
-		s.Warnf("to evict them on a node that still waits, run: %s", s.Hints().Request(r.newMaintenance(busy[0]), "--urgent"))
+	effects.each(func(nodes, effect string) { s.Warnf("on %s, %s", nodes, effect) })
+	if unlimited != nil {
+		s.Warnf("to evict them on a node that still waits, run: %s", s.Hints().Request(unlimited, "--urgent"))
 	}
 }
 
-func (r *request) effectOnJobs() string {
-	until := text.Prefixed(" until ", r.evictAfter.String())
+func effectOnJobs(m *fettlev1alpha1.Maintenance) string {
+	until := text.Prefixed(" until ", formatDate(m.Spec.EvictAfter))
 	switch {
-	case r.whenIdle:
+	case m.Spec.WhenIdle:
 		return "the request waits for the protected pods without a cordon" + until
-	case r.urgent && until == "":
+	case maintenance.IsUrgent(m) && until == "":
 		return "--urgent evicts the protected pods unless a PodDisruptionBudget keeps them; to let them finish, add --when-idle"
 	}
 	return "the request waits for the protected pods with a cordon" + until

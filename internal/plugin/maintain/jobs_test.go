@@ -2,10 +2,8 @@ package maintain
 
 import (
 	"errors"
-	"maps"
 	"strings"
 	"testing"
-	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -41,29 +39,10 @@ func TestAnnounceJobs(t *testing.T) {
 		).Build()
 		var out strings.Builder
 		s := session.New(session.DefaultProgram, strings.NewReader(""), &out, &out)
-		test.request.announceJobs(t.Context(), s, c, []string{test.node})
+		test.request.requestVerb = reboot
+		announceJobs(t.Context(), s, c, []*fettlev1alpha1.Maintenance{test.request.newMaintenance(test.node)})
 		if !strings.Contains(out.String(), test.want) || (out.Len() == 0) != (test.want == "") {
 			t.Errorf("%s: got\n%s", name, &out)
-		}
-	}
-}
-
-func TestRepeatedRequestChangesTheEarlierOne(t *testing.T) {
-	type spec = map[string]any
-	for name, test := range map[string]struct {
-		request request
-		earlier string
-		want    spec
-	}{
-		"the same flags":              {request{whenIdle: true}, `whenIdle: true`, nil},
-		"when idle is added":          {request{whenIdle: true}, ``, spec{"whenIdle": true}},
-		"when idle is dropped":        {request{}, `whenIdle: true`, spec{"whenIdle": false}},
-		"urgent is added":             {request{urgent: true, whenIdle: true}, `whenIdle: true`, spec{"urgency": fettlev1alpha1.UrgencyUrgent}},
-		"urgent replaces when idle":   {request{urgent: true}, `whenIdle: true`, spec{"urgency": fettlev1alpha1.UrgencyUrgent, "whenIdle": false}},
-		"only urgent ends protection": {request{}, `whenIdle: true, urgency: Urgent`, nil},
-	} {
-		if got, _ := test.request.changesTo(parse("m", "spec: {"+test.earlier+"}"), time.Time{}); !maps.Equal(got, test.want) {
-			t.Errorf("%s: got %v, want %v", name, got, test.want)
 		}
 	}
 }

@@ -1,7 +1,6 @@
 package maintain
 
 import (
-	"io"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -20,15 +19,16 @@ import (
 
 // Parts of a Maintenance, which parse merges.
 const (
-	aReboot     = `spec: {steps: [{reboot: {}}]}`
-	aHold       = `{spec: {steps: [{hold: {}}]}, status: {attempts: [{action: hold}]}}`
-	aRepair     = `spec: {repair: {policy: p}}`
-	active      = `{metadata: {finalizers: [fettle.dev/maintenance]}, status: {phase: Working, startTime: "2026-01-01T00:00:00Z", admission: {}}}`
-	acted       = `status: {attempts: [{actionTime: "2026-01-01T00:00:00Z"}]}`
-	finished    = `status: {phase: Succeeded, endTime: "2026-01-01T00:00:00Z"}`
-	quarantined = `status: {phase: Quarantined, endTime: "2026-01-01T00:00:00Z"}`
-	cancelled   = `status: {phase: Cancelled, endTime: "2026-01-01T00:00:00Z"}`
-	released    = `spec: {released: true}`
+	aReboot       = `spec: {steps: [{reboot: {}}]}`
+	aHold         = `{spec: {steps: [{hold: {}}]}, status: {attempts: [{action: hold}]}}`
+	aRepair       = `spec: {repair: {policy: p}}`
+	active        = `{metadata: {finalizers: [fettle.dev/maintenance]}, status: {phase: Working, startTime: "2026-01-01T00:00:00Z", admission: {}}}`
+	acted         = `status: {attempts: [{actionTime: "2026-01-01T00:00:00Z"}]}`
+	finished      = `status: {phase: Succeeded, endTime: "2026-01-01T00:00:00Z"}`
+	quarantined   = `status: {phase: Quarantined, endTime: "2026-01-01T00:00:00Z"}`
+	cancelled     = `status: {phase: Cancelled, endTime: "2026-01-01T00:00:00Z"}`
+	released      = `spec: {released: true}`
+	awaitsRelease = `status: {phase: Waiting, waitingFor: {reason: NodeOnHold}}`
 )
 
 func parse(name string, parts ...string) *fettlev1alpha1.Maintenance {
@@ -106,41 +106,6 @@ func TestOnlyOneNameMakesARequestForOneNode(t *testing.T) {
 	}
 }
 
-func TestRequestForOneNodeTakesOverItsBulkRequest(t *testing.T) {
-	earlier := (&request{requestVerb: reboot, bulk: true}).newMaintenance("a")
-	if spec, _ := new(request).changesTo(earlier, time.Time{}); spec["bulk"] != false {
-		t.Errorf("got the changes %v", spec)
-	}
-}
-
-func TestOnlyABulkRebootSkipsAQuarantinedNode(t *testing.T) {
-	for name, test := range map[string]struct {
-		request       request
-		want, warning string
-	}{
-		"a bulk reboot":  {request{requestVerb: reboot, bulk: true}, "", "node a is skipped"},
-		"a bulk hold":    {request{requestVerb: hold, bulk: true}, "a", "node a stays quarantined"},
-		"a named reboot": {request{requestVerb: reboot}, "a", "node a stays quarantined"},
-	} {
-		var out strings.Builder
-		s := session.New(session.DefaultProgram, strings.NewReader(""), &out, &out)
-		got := test.request.skipTaken(s, []fettlev1alpha1.Maintenance{*parse("m", aReboot, quarantined)}, []string{"a"})
-		if strings.Join(got, " ") != test.want || !strings.Contains(out.String(), test.warning) {
-			t.Errorf("%s: got the nodes %q, and the output %q", name, got, &out)
-		}
-	}
-}
-
-func TestOnlyABulkRebootSkipsANodeOnHold(t *testing.T) {
-	hold := *parse("m", "spec: {nodeName: a, steps: [{hold: {}}]}", "status: {phase: OnHold, startTime: 2030-01-01T00:00:00Z}")
-	for bulk, want := range map[bool]string{true: "b", false: "a b"} {
-		s := session.New(session.DefaultProgram, strings.NewReader(""), io.Discard, io.Discard)
-		if got := (&request{requestVerb: reboot, bulk: bulk}).skipTaken(s, []fettlev1alpha1.Maintenance{hold}, []string{"a", "b"}); strings.Join(got, " ") != want {
-			t.Errorf("bulk is %t: got the nodes %q", bulk, got)
-		}
-	}
-}
-
 func TestGeneratedNamesAreValid(t *testing.T) {
 	for _, node := range []string{"a", strings.Repeat("a", 49) + ".example.com", strings.Repeat("a.", 126) + "a"} {
 		name := (&request{requestVerb: reboot}).newMaintenance(node).GenerateName + "x7k2p"
@@ -168,7 +133,9 @@ func TestExitCodeOfAWait(t *testing.T) {
 		"rebooted but still cordoned": {succeeded, true, parse("m", active, finished), 3, "continues"},
 		"reboot failed":               {succeeded, true, parse("m", active, quarantined), 2, "kubectl fettle ticket a"},
 		"reboot cancelled":            {succeeded, true, parse("m", cancelled), 2, "Cancelled"},
-		"reboot skipped":              {succeeded, true, parse("m", cancelled, `status: {reason: NodeQuarantined}`), 0, "a: Cancelled"},
+		"reboot after a release":      {succeeded, true, parse("m", awaitsRelease), 2, "runs after the release"},
+		"its cancellation":            {returned, true, parse("m", awaitsRelease, stopping), 3, ""},
+		"the answer is outdated":      {succeeded, false, parse("m", `{metadata: {generation: 2}, status: {phase: Waiting, observedGeneration: 1}}`), 3, "has not answered"},
 		"reboot deleted":              {succeeded, true, parse("m", `metadata: {uid: other}`), 2, "deleted"},
 		"hold drains":                 {onHold, true, parse("m", active), 3, "kubectl fettle why a"},
 		"on hold":                     {onHold, true, parse("m", active, `status: {phase: OnHold}`), 0, "kubectl fettle release a"},

@@ -11,7 +11,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/cli"
 )
 
-// momentLayout is how the commands print a time. parseMoment reads it.
+// momentLayout is how the commands print a time. parseTime reads it.
 const momentLayout = "Mon 2006-01-02 15:04:05 MST"
 
 // formatMoment returns a time in its own zone, and without seconds if it has none.
@@ -22,52 +22,48 @@ func formatMoment(t time.Time) string {
 	return t.Format(momentLayout)
 }
 
-// moment is the value of a flag for a time in the future. It is zero if the flag is not given.
-type moment struct{ time.Time }
+// timeHelp describes what parseTime reads.
+const timeHelp = `A time is "2027-01-08 10:00", a date, a weekday as in "Thu 10:00", RFC 3339, RFC 1123 with or without its weekday as in
+"8 Jan 2027 10:00:00 GMT", or a duration such as 3d. It is local unless it ends in a zone, such as UTC, +01:00 or
+Europe/Berlin.`
 
-// String implements pflag.Value.
-func (m *moment) String() string {
-	if m.IsZero() {
-		return ""
-	}
-	return formatMoment(m.Time)
-}
+// direction is whether a weekday or a duration counts forwards or backwards from now.
+type direction int
 
-// Type implements pflag.Value.
-func (*moment) Type() string { return "time" }
-
-// Set implements pflag.Value.
-func (m *moment) Set(text string) (err error) {
-	m.Time, err = parseMoment(text, time.Now())
-	return err
-}
+const forwards, backwards direction = 1, -1
 
 var (
 	errNoMoment = errors.New(`must be a time such as "2027-01-08 10:00", "Thu 10:00" or 2027-01-08T10:00:00Z, or a duration such as 12h or 3d`)
 	// wallClock matches a weekday, a date, a time of day and a zone.
-	wallClock = regexp.MustCompile(`^(?:([A-Za-z]+) )?(?:(\d{4}-\d\d-\d\d)[ T])?(\d\d?:\d\d)(:\d\d)? ?([A-Za-z+-]\S*)?$`)
+	wallClock = regexp.MustCompile(`^(?:([A-Za-z]+),? )?(?:(\d{4}-\d\d-\d\d|\d\d? [A-Za-z]{3} \d{4})[ T])?(\d\d?:\d\d)(:\d\d)? ?([A-Za-z+-]\S*)?$`)
 )
 
-// parseMoment returns a time after now, in whole seconds. A text without a zone is in that of now.
-func parseMoment(text string, now time.Time) (time.Time, error) {
+// parseTime reads the value of any flag for a time, and returns it in the zone of now. A text without a zone is in that one.
+func parseTime(text string, now time.Time, to direction) (time.Time, error) {
 	text = strings.Join(strings.Fields(text), " ")
-	t, err := time.Parse(time.RFC3339, text)
-	if d, notDuration := cli.ParseDuration(text); notDuration == nil {
-		t = now.Add(d)
-	} else if err != nil {
-		if t, err = parseWallClock(text, now); err != nil {
-			return time.Time{}, err
+	if d, err := cli.ParseDuration(text); err == nil {
+		return now.Add(time.Duration(to) * d), nil
+	}
+	for _, layout := range []string{time.RFC3339, time.DateOnly} {
+		if t, err := time.ParseInLocation(layout, text, now.Location()); err == nil {
+			return t.In(now.Location()), nil
 		}
 	}
-	t = t.In(now.Location())
-	if !t.After(now) {
-		return time.Time{}, fmt.Errorf("%s is not in the future; it is now %s", formatMoment(t), formatMoment(now))
-	}
-	return t.Truncate(time.Second), nil
+	t, err := parseWallClock(text, now, to)
+	return t.In(now.Location()), err
 }
 
-// parseWallClock reads a time of day after a date, or after a weekday, which means the next such day.
-func parseWallClock(text string, now time.Time) (time.Time, error) {
+// parseFuture returns a time after now, in whole seconds.
+func parseFuture(text string, now time.Time) (time.Time, error) {
+	t, err := parseTime(text, now, forwards)
+	if err == nil && !t.After(now) {
+		err = fmt.Errorf("%s is not in the future; it is now %s", formatMoment(t), formatMoment(now))
+	}
+	return t.Truncate(time.Second), err
+}
+
+// parseWallClock reads a time of day after a date, or after a weekday, which means the nearest such day in one direction.
+func parseWallClock(text string, now time.Time, to direction) (time.Time, error) {
 	match := wallClock.FindStringSubmatch(text)
 	if match == nil || match[1]+match[2] == "" {
 		return time.Time{}, errNoMoment
@@ -78,7 +74,11 @@ func parseWallClock(text string, now time.Time) (time.Time, error) {
 		return time.Time{}, err
 	}
 	if date != "" {
-		t, err := time.ParseInLocation(time.DateTime, date+" "+clock, zone)
+		layout := time.DateTime
+		if strings.Contains(date, " ") {
+			layout = "2 Jan 2006 " + time.TimeOnly
+		}
+		t, err := time.ParseInLocation(layout, date+" "+clock, zone)
 		switch {
 		case err != nil:
 			return time.Time{}, errNoMoment
@@ -89,9 +89,9 @@ func parseWallClock(text string, now time.Time) (time.Time, error) {
 	}
 	year, month, today := now.In(zone).Date()
 	for days := range 8 { // a day need not have 24 hours
-		day := time.Date(year, month, today+days, 0, 0, 0, 0, time.UTC)
+		day := time.Date(year, month, today+int(to)*days, 0, 0, 0, 0, time.UTC)
 		t, err := time.ParseInLocation(time.DateTime, day.Format(time.DateOnly)+" "+clock, zone)
-		if err == nil && isWeekday(weekday, day) && t.After(now) {
+		if err == nil && isWeekday(weekday, day) && t.Compare(now) == int(to) {
 			return t, nil
 		}
 	}

@@ -36,9 +36,9 @@ With --wait, the command prints nothing until every selected node is safe to swi
 
 Without an argument, it lists the quarantined nodes, those that have been dead for 30 minutes, and those with a fault
 that has lasted 30 minutes, unless its repair runs or waits only for a slot or for jobs. That includes lost
-redundancy, with which a node keeps working. The longest wait comes first.
--o json then has all their tickets. -l narrows the list. Several names, a range or a pattern narrow it too, and also
-print each ticket.
+redundancy, with which a node keeps working. The longest wait comes first, and nodes on hold follow.
+-o json then has all their tickets, the latter under "onHold". -l narrows the list. Several names, a range or a pattern
+narrow it too, and also print each ticket.
 
 With disruption.wholeRacks in the FleetPolicy, the nodes of a rack that have failed together share one ticket. Name any
 of them to print it. In JSON, it has the key "rack", and rack.nodes has the details of each node.
@@ -135,7 +135,7 @@ func readTicket(ctx context.Context, s *session.Session, node, only string) (tic
 		return ticketOutput{}, apierrors.NewNotFound(corev1.Resource("nodes"), node)
 	}
 	ticket := tickets.Of(o, node, only, s.Hints())
-	isListed := only == "" && ticket.WaitsFor != ""
+	isListed := only == "" && ticket.ID != ""
 	if isListed && len(o.Nodes) > 0 && racks.Of(&o.Nodes[0]) != "" {
 		all, err := loadFaults(ctx, s)
 		if err != nil {
@@ -172,13 +172,13 @@ func readTickets(ctx context.Context, s *session.Session, sel *selection) (ticke
 // printSelectedTickets prints the list of some nodes, and with inFull each ticket.
 func printSelectedTickets(s *session.Session, list tickets.Listing, inFull bool) {
 	switch {
-	case len(list.Tickets) == 0:
+	case len(list.All()) == 0:
 		fmt.Fprintln(s.Out, "No selected node has a ticket.")
 	case inFull:
 		printTicketTable(s, list)
-		for i := range list.Tickets {
+		for _, t := range list.All() {
 			fmt.Fprintln(s.Out)
-			printTicket(s, &list.Tickets[i])
+			printTicket(s, &t)
 		}
 	default:
 		printTickets(s, list)

@@ -19,18 +19,18 @@ import (
 )
 
 func printTickets(s *session.Session, list tickets.Listing) {
-	if len(list.Tickets) == 0 {
+	all := list.All()
+	if len(all) == 0 {
 		fmt.Fprintln(s.Out, "No node has a ticket.")
 		return
 	}
 	printTicketTable(s, list)
-	fmt.Fprintf(s.Out, "\nTo print a ticket, run: %s\n", s.Hints().Plugin("ticket", list.Tickets[0].Node))
+	fmt.Fprintf(s.Out, "\nTo print a ticket, run: %s\n", s.Hints().Plugin("ticket", all[0].Node))
 }
 
 func printTicketTable(s *session.Session, list tickets.Listing) {
 	table := session.NewColumns(wide(s, []string{"NODE", "AGE", "WAITS FOR", "SAFE TO SWITCH OFF", "FAULT", "PART"}, "SYSTEM SERIAL", "PROVIDER ID", "RACK", "PLANNED HOLD")...)
-	for i := range list.Tickets {
-		t := &list.Tickets[i]
+	for _, t := range list.All() {
 		if r := t.Rack; r != nil {
 			table.Add(fmt.Sprintf("%s and %d more", t.Node, len(r.Nodes)-1), fleet.Age(t.WaitsSince(), t.Time), t.WaitsFor, r.CountSafe(),
 				commaList(r.Reasons...), "rack "+r.Name, "", "", r.Name, t.PlannedHold.Dates())

@@ -50,8 +50,7 @@ type goal struct {
 
 var (
 	succeeded = goal{until: "the nodes are verified and uncordoned", deleted: missed, check: func(m *fettlev1alpha1.Maintenance) outcome {
-		skipped := maintenance.WasSkipped(&m.Status)
-		if m.Finished() && !skipped && m.Status.Phase != fettlev1alpha1.MaintenanceSucceeded && m.Status.Phase != fettlev1alpha1.MaintenanceSelfHealed {
+		if m.Finished() && m.Status.Phase != fettlev1alpha1.MaintenanceSucceeded && m.Status.Phase != fettlev1alpha1.MaintenanceSelfHealed {
 			return missed
 		}
 		return reachedIf(gaveBack(m))
@@ -70,8 +69,14 @@ var (
 		return reachedIf(gaveBack(m))
 	}}
 	// answered is the goal of a request without --wait.
-	answered = &goal{deleted: missed, check: func(m *fettlev1alpha1.Maintenance) outcome { return reachedIf(m.Status.Phase != "") }}
+	answered = &goal{deleted: missed, check: func(m *fettlev1alpha1.Maintenance) outcome { return reachedIf(isAnswered(m)) }}
 )
+
+// isAnswered reports whether the status describes the present spec.
+func isAnswered(m *fettlev1alpha1.Maintenance) bool {
+	isOutdated := m.Status.ObservedGeneration > 0 && m.Status.ObservedGeneration < m.Generation
+	return m.Status.Phase != "" && !isOutdated
+}
 
 func reachedIf(holds bool) outcome {
 	if holds {
@@ -92,6 +97,8 @@ type tracker struct {
 	goal    goal
 	options *options
 	entries []*entry
+	// summary is nil if each Maintenance gets its own lines.
+	summary *summary
 }
 
 // entry is a Maintenance as last read.
@@ -100,6 +107,12 @@ type entry struct {
 	outcome outcome
 	// state and detail are what was last printed about it.
 	state, detail string
+}
+
+// isUnderWay reports whether the entry is pending, and gets its outcome without a release.
+func (e *entry) isUnderWay() bool {
+	awaitsRelease := maintenance.AwaitsTechnician(e.Maintenance) && maintenance.IsPending(e.Maintenance) && isAnswered(e.Maintenance)
+	return e.outcome == pending && !awaitsRelease
 }
 
 func newTracker(s *session.Session, c client.Client, g goal, o *options) *tracker {
@@ -116,7 +129,11 @@ func (t *tracker) writer() client.Client {
 
 // add follows a Maintenance, and prints what the command has done to it.
 func (t *tracker) add(m *fettlev1alpha1.Maintenance, result string) {
-	if t.entries = append(t.entries, &entry{Maintenance: m}); !t.s.DryRun {
+	switch t.entries = append(t.entries, &entry{Maintenance: m}); {
+	case t.s.DryRun:
+	case t.summary != nil:
+		t.summary.results.add(result, m.Spec.NodeName)
+	default:
 		t.printf("maintenance/%s %s", m.Name, result)
 	}
 }
@@ -143,7 +160,7 @@ func (t *tracker) patch(ctx context.Context, m *fettlev1alpha1.Maintenance, vers
 	if err := t.writer().Patch(ctx, patched, client.RawPatch(types.MergePatchType, patch), operate.FieldOwner, client.FieldValidation(metav1.FieldValidationStrict)); err != nil {
 		return err
 	}
-	if patched.Generation == m.Generation && maintenance.IsResumed(patched) == maintenance.IsResumed(m) {
+	if patched.Generation == m.Generation && len(e.spec) > 0 && maintenance.IsResumed(patched) == maintenance.IsResumed(m) {
 		e.result += " (no change)"
 	}
 	t.add(patched, e.result)
@@ -162,6 +179,7 @@ func (t *tracker) await(ctx context.Context, what string, fallback *goal) error 
 	if !t.options.wait {
 		g, timeout = fallback, answerTimeout
 	}
+	t.printResults()
 	if t.s.DryRun {
 		t.printf("This would %s (dry run).", what)
 	}
@@ -170,14 +188,16 @@ func (t *tracker) await(ctx context.Context, what string, fallback *goal) error 
 	}
 	err := t.s.Poll(ctx, timeout, func(ctx context.Context) (bool, error) {
 		err := t.refresh(ctx, g)
-		return t.first(pending) == nil, err
+		t.printSummary()
+		return t.first((*entry).isUnderWay) == nil, err
 	})
-	open, failed := t.first(pending), t.first(missed)
-	if i := slices.IndexFunc(t.entries, func(e *entry) bool { return e.outcome == missed && e.Quarantines() }); i >= 0 {
-		failed = t.entries[i] // it matters more than a Maintenance that has left its node in service
-	}
+	open := t.first((*entry).isUnderWay)
+	failed := t.first(func(e *entry) bool { return e.outcome == missed })
+	postponed := t.first(func(e *entry) bool { return e.outcome == pending })
+	// A quarantine matters more than a Maintenance that has left its node in service.
+	failed = cmp.Or(t.first(func(e *entry) bool { return e.outcome == missed && e.Quarantines() }), failed)
 	switch hints := t.s.Hints(); {
-	case errors.Is(err, session.ErrTimeout) && open.Status.Phase == "":
+	case errors.Is(err, session.ErrTimeout) && !isAnswered(open.Maintenance):
 		err = session.Exit(session.ExitTimeout, fmt.Errorf("the controller has not answered Maintenance %s within %s; it stays queued; check the controller with: %s",
 			open.Name, timeout, hints.Plugin("status")))
 	case errors.Is(err, session.ErrTimeout):
@@ -187,15 +207,18 @@ func (t *tracker) await(ctx context.Context, what string, fallback *goal) error 
 			failed.Spec.NodeName, text.Prefixed(": ", failed.detail), hints.Plugin("ticket", failed.Spec.NodeName)))
 	case err == nil && failed != nil:
 		err = session.Exit(session.ExitAttention, fmt.Errorf("the Maintenance %s is %s; see: %s", failed.Name, failed.state, hints.Plugin("history", failed.Spec.NodeName)))
+	case err == nil && postponed != nil:
+		err = session.Exit(session.ExitAttention, fmt.Errorf("the Maintenance %s is %s, and runs after the release of its node; see what is left with: %s",
+			postponed.Name, postponed.state, hints.Plugin("status")))
 	case err == nil:
 		t.printHints()
 	}
 	return t.finish(err)
 }
 
-// first returns the first entry with an outcome, or nil.
-func (t *tracker) first(o outcome) *entry {
-	if i := slices.IndexFunc(t.entries, func(e *entry) bool { return e.outcome == o }); i >= 0 {
+// first returns the first entry that matches, or nil.
+func (t *tracker) first(matches func(*entry) bool) *entry {
+	if i := slices.IndexFunc(t.entries, matches); i >= 0 {
 		return t.entries[i]
 	}
 	return nil
@@ -263,9 +286,15 @@ func (t *tracker) printProgress(e *entry, history []*fettlev1alpha1.Maintenance)
 	if i := slices.IndexFunc(history, hasNode); i >= 0 && !m.Released.IsZero() {
 		m.Message = fmt.Sprintf("the quarantine %s has ended, but Maintenance %s still has the node", m.Name, history[i].Name)
 	}
+	if e.outcome == pending && e.state == "" && !isAnswered(e.Maintenance) && maintenance.IsPending(e.Maintenance) { // it still has the old dates
+		return
+	}
 	changed := m.State() != e.state || (m.Verifying || maintenance.IsOnHold(e.Maintenance)) && m.Detail() != e.detail
 	e.state = m.State()
 	e.detail = m.Detail()
+	if t.summary != nil && e.outcome != missed {
+		return
+	}
 	if changed && (m.Phase != "" || e.outcome != pending) {
 		t.printf("%s: %s%s", m.Node, e.state, text.Prefixed(": ", e.detail))
 	}
@@ -281,7 +310,7 @@ func (t *tracker) printHints() {
 	}) {
 		t.printf("If it cannot wait for the window, repeat the command with --urgent.")
 	}
-	next := []string{"repairs", "list"}
+	next := []string{"status"}
 	if len(t.entries) == 1 {
 		next = []string{"why", t.entries[0].Spec.NodeName}
 	}
@@ -295,6 +324,7 @@ func (t *tracker) printHints() {
 
 // finish prints the Maintenances if the output is structured, and returns err.
 func (t *tracker) finish(err error) error {
+	t.printResults()
 	if err != nil && len(t.entries) == 0 {
 		return err
 	}

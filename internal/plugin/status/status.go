@@ -12,6 +12,7 @@ import (
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/decide/breaker"
+	"github.com/fettle-dev/fettle/internal/decide/requests"
 	rolloutstatus "github.com/fettle-dev/fettle/internal/decide/status"
 	"github.com/fettle-dev/fettle/internal/decide/ticket"
 	"github.com/fettle-dev/fettle/internal/plugin/fleet"
@@ -43,6 +44,8 @@ type Status struct {
 	RepairPolicies []fleet.RepairPolicy `json:"repairPolicies"`
 	// Maintenances counts the open Maintenances by phase.
 	Maintenances map[fettlev1alpha1.MaintenancePhase]int `json:"maintenances"`
+	// Requests has the reasons with open or recently missed requests.
+	Requests []requests.Progress `json:"requests"`
 	// Silences are those that have not expired.
 	Silences []fleet.Silence `json:"silences,omitempty"`
 	// Windows is absent if the FleetPolicy has neither windows nor freezes.
@@ -84,7 +87,7 @@ func Of(o *fleet.Objects, hints fleet.Hints) Status {
 	s := Status{
 		Pause: o.Pause(), Components: o.Components(), Leader: o.ActiveLeader(), AgentVersions: o.AgentVersions(), Budget: budget(o),
 		Nodes: NodeCounts{Total: len(nodes), Verdicts: map[fleet.Verdict]int{}}, Rules: []Rule{}, Rollouts: rolloutsWithoutNodes(o), Problems: []Problem{},
-		RepairPolicies: o.ListRepairPolicies(), Maintenances: map[fettlev1alpha1.MaintenancePhase]int{}, Windows: Windows(o),
+		RepairPolicies: o.ListRepairPolicies(), Maintenances: map[fettlev1alpha1.MaintenancePhase]int{}, Windows: Windows(o), Requests: requestsOf(o).Progress(),
 		Expected: []Problem{}, Warnings: append(likelyCauses(o, hints), movedPartWarnings(o, hints)...),
 	}
 	for i := range nodes {
@@ -163,7 +166,7 @@ func (o *outage) addRepairs(s *Status, hints fleet.Hints) {
 	s.Expected = append(s.Expected, o.maintenanceProblems(draining, hints)...)
 	s.Expected = append(s.Expected, o.finishingJobs(open, hints)...)
 	s.Problems = append(s.Problems, slices.Concat(keptJobs(o.Objects, hints), endlessPods(o.Objects, hints), o.maintenanceProblems(others, hints), windowProblems(o.Objects, hints))...)
-	s.Problems = append(s.Problems, expiredRequests(o.Objects, hints)...)
+	s.Problems = append(s.Problems, missedRequests(o.Objects, hints)...)
 }
 
 // VerdictProblem reports a fleet state other than Normal, or returns nil.

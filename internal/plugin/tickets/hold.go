@@ -1,6 +1,7 @@
 package tickets
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -9,6 +10,53 @@ import (
 	"github.com/fettle-dev/fettle/internal/plugin/fleet"
 	"github.com/fettle-dev/fettle/internal/text"
 )
+
+// Hold is why a person has taken a node out of service.
+type Hold struct {
+	Maintenance string    `json:"maintenance"`
+	Reason      string    `json:"reason"`
+	Since       time.Time `json:"since"`
+}
+
+// hasTakenNode reports whether a Maintenance is a hold that has cordoned its node, and has not been released.
+func hasTakenNode(m *fettlev1alpha1.Maintenance) bool {
+	return maintenance.KeepsNodeOnHold(m) || maintenance.WaitsClosed(m) && maintenance.Holds(m)
+}
+
+// addHold also withdraws the command for a second hold.
+func (t *Ticket) addHold(history []*fettlev1alpha1.Maintenance) {
+	at := slices.IndexFunc(history, hasTakenNode)
+	if at < 0 {
+		return
+	}
+	m := history[at]
+	t.Hold = &Hold{m.Name, m.Spec.Reason, fleet.TimeOf(cmp.Or(m.Status.CloseTime, m.Status.StartTime))}
+	t.DrainCommand = ""
+	if maintenance.IsOnHold(m) {
+		t.WaitsFor = cmp.Or(t.WaitsFor, awaitsTechnician)
+	}
+	t.WaitsFor = cmp.Or(t.WaitsFor, awaitsPods)
+}
+
+// nodesOnHold returns the tickets of the nodes that a hold has taken and that are not listed yet, the longest wait first.
+func nodesOnHold(o *fleet.Objects, listed map[string]bool, hints fleet.Hints) (held []Ticket) {
+	for i := range o.Nodes {
+		if node := o.Nodes[i].Name; !listed[node] && slices.ContainsFunc(o.HistoryOf(node), hasTakenNode) {
+			held = append(held, Of(o, node, "", hints))
+		}
+	}
+	held = slices.DeleteFunc(held, func(t Ticket) bool { return t.Hold == nil }) // the ticket is about an earlier Node
+	slices.SortStableFunc(held, func(a, b Ticket) int { return a.Hold.Since.Compare(b.Hold.Since) })
+	return held
+}
+
+// Describe returns the reason, or "" if h is nil.
+func (h *Hold) Describe() string {
+	if h == nil {
+		return ""
+	}
+	return h.Reason
+}
 
 // PlannedHold has the dates of a visit.
 type PlannedHold struct {

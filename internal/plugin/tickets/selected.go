@@ -13,6 +13,7 @@ func (l Listing) OnNodes(names sets.Set[string]) Listing {
 		inRack := t.Rack != nil && slices.ContainsFunc(t.Rack.Nodes, isSelected)
 		return !isSelected(t) && !inRack
 	})
+	l.OnHold = slices.DeleteFunc(slices.Clone(l.OnHold), func(t Ticket) bool { return !isSelected(t) })
 	l.NotQuarantined = slices.DeleteFunc(slices.Clone(l.NotQuarantined), func(name string) bool { return !names.Has(name) })
 	return l
 }

@@ -53,6 +53,8 @@ type Ticket struct {
 	QuarantinedSince time.Time    `json:"quarantinedSince,omitzero"`
 	WaitsFor         string       `json:"waitsFor,omitempty"`
 	SafeToSwitchOff  fleet.Safety `json:"safeToSwitchOff"`
+	// Hold is set from the cordon of a hold until its release.
+	Hold *Hold `json:"hold,omitempty"`
 	// PlannedHold is the next hold with a date that has not drained the node yet.
 	PlannedHold *PlannedHold `json:"plannedHold,omitempty"`
 	// DeadSince replaces QuarantinedSince for a node that is listed because its kubelet and its agent are silent.
@@ -100,9 +102,10 @@ type Ticket struct {
 	hasSilenced, hasVisits bool
 }
 
-// WaitsSince returns when the node was quarantined, died, became faulty or went to its provider, or zero if it is not listed.
+// WaitsSince returns when the node was quarantined, died, became faulty or went to its provider, or else when its hold began.
+// It is zero if the node is not listed.
 func (t *Ticket) WaitsSince() time.Time {
-	return cmp.Or(t.QuarantinedSince, t.DeadSince, t.FaultySince, t.WithProviderSince)
+	return cmp.Or(t.QuarantinedSince, t.DeadSince, t.FaultySince, t.WithProviderSince, cmp.Or(t.Hold, &Hold{}).Since)
 }
 
 // Incident is one fault of a node, and what was done about it.
@@ -146,9 +149,14 @@ type Report struct {
 type Listing struct {
 	// Tickets has the longest wait first. The nodes of a RackTicket share one.
 	Tickets []Ticket `json:"tickets"`
+	// OnHold has the other nodes that a hold has taken. They have no ID and no alert, because a person has asked for that.
+	OnHold []Ticket `json:"onHold"`
 	// NotQuarantined names the other nodes that report a hardware fault, which is young or in repair. Only the JSON has them.
 	NotQuarantined []string `json:"notQuarantined"`
 }
+
+// All returns the tickets, and then the nodes on hold.
+func (l Listing) All() []Ticket { return slices.Concat(l.Tickets, l.OnHold) }
 
 // OpenNodes returns the listed nodes that still take new jobs.
 func (l Listing) OpenNodes() (names []string) {
@@ -168,7 +176,7 @@ func (l Listing) OpenNodes() (names []string) {
 
 // List returns the work for technicians.
 func List(o *fleet.Objects, hints fleet.Hints) Listing {
-	all := Listing{Tickets: []Ticket{}, NotQuarantined: []string{}}
+	all := Listing{Tickets: []Ticket{}, OnHold: []Ticket{}, NotQuarantined: []string{}}
 	listed := map[string]bool{}
 	for _, t := range ticket.OnePerRack(ListTickets(o)) {
 		listed[t.Node] = true
@@ -181,6 +189,7 @@ func List(o *fleet.Objects, hints fleet.Hints) Listing {
 		}
 		all.Tickets = append(all.Tickets, entry)
 	}
+	all.OnHold = append(all.OnHold, nodesOnHold(o, listed, hints)...)
 	faulty := map[types.UID]bool{}
 	for i := range o.Hosts {
 		host := &o.Hosts[i]
@@ -257,6 +266,9 @@ func Of(o *fleet.Objects, node, only string, hints fleet.Hints) Ticket {
 	t.addWorkloads(health.Host)
 	t.addRecordedFaults(health.Host, history, until)
 	t.addTasks(history, subjects)
+	if health.Node != nil {
+		t.addHold(history)
+	}
 	return t
 }
 
@@ -379,7 +391,7 @@ func addCurrent(o *fleet.Objects, t *Ticket, health faults.Health, history []*fe
 func addHandover(o *fleet.Objects, t *Ticket, node *corev1.Node, history []*fettlev1alpha1.Maintenance, hints fleet.Hints) {
 	quarantines := fleet.QuarantinesOf(node, history)
 	active := fleet.Where(history, (*fettlev1alpha1.Maintenance).Active)
-	working := fleet.ClosingRepair(node, history)
+	working := fleet.ClosedWhileWaiting(node, history)
 	if len(active) > 0 {
 		working = active[len(active)-1]
 	}
@@ -396,7 +408,7 @@ func addHandover(o *fleet.Objects, t *Ticket, node *corev1.Node, history []*fett
 	default:
 		t.SafeToSwitchOff = fleet.Safety{Status: metav1.ConditionUnknown, Message: "the node is cordoned, but pods can remain on it"}
 	}
-	if len(quarantines) > 0 || slices.ContainsFunc(active, maintenance.Holds) {
+	if len(quarantines) > 0 || slices.ContainsFunc(active, maintenance.Holds) || slices.ContainsFunc(history, hasTakenNode) {
 		t.ReturnCommand = hints.Plugin("release", node.Name, "--wait")
 		t.AutoRelease = releasesItself(o, node, quarantines) && !slices.ContainsFunc(active, maintenance.Holds)
 	}

@@ -29,7 +29,10 @@ func (t *Ticket) OpenWork() (faults, faulty []string) {
 		faults = appendNew(faults, text.Truncate(f.Reason, maxListedReason))
 		faulty = appendNew(faulty, partNames(f.Parts, f.Subjects)...)
 	}
-	if len(t.OpenFaults) == 0 {
+	if t.Hold != nil {
+		faults = append(faults, "hold: "+text.Truncate(t.Hold.Reason, maxListedReason))
+	}
+	if len(t.OpenFaults) == 0 && t.ID != "" {
 		for i := range t.Faults {
 			faults = appendNew(faults, text.Truncate(t.Faults[i].Reason, maxListedReason)+" (part replaced)")
 		}
@@ -66,11 +69,13 @@ func partNames(faulty []fettlev1alpha1.Part, subjects []string) (names []string)
 	return names
 }
 
-// NoTask states why a ticket has no tasks, or returns "" if it has some.
+// NoTask returns the reason of a hold, or else why a ticket has no tasks. It returns "" if it has some.
 func (t *Ticket) NoTask() string {
 	switch {
 	case len(t.Tasks) > 0:
 		return ""
+	case t.Hold != nil && t.ID == "":
+		return t.Hold.Reason
 	case t.WaitsFor != "":
 		return "none; the node has yet to pass its verification"
 	case len(t.Faults) > 0:
@@ -104,6 +109,7 @@ func (t *Ticket) HostFacts() []fleet.Fact {
 	return slices.DeleteFunc([]fleet.Fact{
 		{Label: "Ticket ID", Text: t.ID},
 		{Label: "Rack", Text: t.RackName},
+		{Label: "On hold for", Text: t.Hold.Describe()},
 		{Label: "Planned hold", Text: t.PlannedHold.Dates()},
 		{Label: "Provider ID", Text: t.ProviderID},
 		{Label: "System", Text: strings.TrimSpace(t.System.Vendor + " " + t.System.Model)},

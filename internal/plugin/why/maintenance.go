@@ -13,6 +13,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/decide/maintenance"
 	"github.com/fettle-dev/fettle/internal/decide/planner"
 	"github.com/fettle-dev/fettle/internal/decide/repair"
+	"github.com/fettle-dev/fettle/internal/decide/requests"
 	"github.com/fettle-dev/fettle/internal/plugin/fleet"
 	"github.com/fettle-dev/fettle/internal/plugin/tickets"
 	"github.com/fettle-dev/fettle/internal/reasons"
@@ -46,7 +47,7 @@ func (e *nodeExplainer) explainMaintenances() {
 			e.offer(rankOptional, "If the work is not wanted, cancel it", e.hints.Plugin("cancel", "maintenance/"+m.Name))
 		}
 	}
-	for _, m := range fleet.ExpiredRequests(e.node, e.history, e.Now) {
+	for _, m := range requests.Expired(e.node, e.history, e.Now) {
 		e.explainExpiry(m)
 	}
 	if !explained && e.summary.Verdict == fleet.Quarantined { // the user may not read Maintenances

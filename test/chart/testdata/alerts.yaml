@@ -213,6 +213,16 @@ FettleRequestsHalted:
     firesAt: 11
   - name: none is halted
     series: {'fettle_halted_requests{}': 0x100}
+FettleRequestsMissed:
+  - name: two nodes wait for different things, and a leader changes
+    series:
+      'fettle_missed_request{instance="a",node="a",request="CVE-1",cause="WindowClosed"}': _x10 1x39 stale
+      'fettle_missed_request{instance="b",node="a",request="CVE-1",cause="BudgetSpent"}': _x50 1x50
+      'fettle_missed_request{instance="b",node="b",request="CVE-1",cause="Expired"}': _x50 1x50
+    firesAt: 20
+    labels: {request: CVE-1}
+  - name: a halt has its own alert
+    series: {'fettle_missed_request{node="a",request="CVE-1",cause="Halted"}': 1x100}
 FettleRepairSharedCause:
   - name: only the first of two incidents has tickets
     series:

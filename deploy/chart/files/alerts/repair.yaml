@@ -25,6 +25,18 @@ groups:
             {{ $value }} request(s) wait, because those with the same reason have harmed three nodes.
             Run: kubectl fettle status
           runbook_url: https://github.com/fettle-dev/fettle/blob/main/docs/operations/runbooks.md#fettlerequestshalted
+      # One alert for each reason of requests. A halt has its own.
+      - alert: FettleRequestsMissed
+        expr: count without (node) (max without (instance, pod, cause) (fettle_missed_request{cause!="Halted"}))
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: Requested maintenance has missed its date
+          description: >-
+            The request "{{ $labels.request }}" waits after its date, or has expired, on {{ $value }} node(s):
+            {{ range printf "topk(10, fettle_missed_request{request=%q})" $labels.request | query | sortByLabel "node" }}{{ .Labels.node }} ({{ .Labels.cause }}) {{ end }}
+            Run: kubectl fettle status
+          runbook_url: https://github.com/fettle-dev/fettle/blob/main/docs/operations/runbooks.md#fettlerequestsmissed
       # The delay covers that of a repair rule and the trial, so that an incident that ends in tickets notifies once.
       - alert: FettleRepairSharedCause
         expr: |-
@@ -91,7 +103,7 @@ groups:
           max without (instance, pod) (
             fettle_maintenance_phase_age_seconds{
               phase!~"OnHold|Quarantined",
-              reason!~"Approval|RolloutFailed|CordonedByOthers|PolicyPaused|Halted|Storm|SharedCause|WindowClosed|MaintenanceOpen|MaxActive|MaxPerHour|NonInterruptPodsRunning|FinishingJobs|AwaitsProvider"
+              reason!~"Approval|RolloutFailed|CordonedByOthers|PolicyPaused|Halted|Storm|SharedCause|WindowClosed|MaintenanceOpen|NodeOnHold|NodeQuarantined|MaxActive|MaxPerHour|NonInterruptPodsRunning|FinishingJobs|AwaitsProvider"
             } > 7200
             unless (
               fettle_maintenance_phase_age_seconds{reason=~"BudgetSpent|OtherDomain|ControlPlaneBusy"}

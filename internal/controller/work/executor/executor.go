@@ -71,6 +71,7 @@ type Executor struct {
 	newParts sync.Map
 
 	confirmations confirmations
+	announcements announcements
 }
 
 // New returns an Executor. It does nothing until Run is called.
@@ -87,6 +88,7 @@ func New(o Options) *Executor {
 		drainSlots: make(chan struct{}, maxConcurrentDrains),
 
 		confirmations: confirmations{uids: sets.New[types.UID]()},
+		announcements: announcements{byNode: map[string]announcement{}},
 	}
 }
 
@@ -129,6 +131,7 @@ func (e *Executor) forgetNode(node string) {
 	e.admissions.removeNode(node)
 	e.pods.Release(node, node)
 	e.newParts.Delete(node)
+	e.announcements.set(node, announcement{})
 	e.o.Status.RemoveNode(node, e.o.Ledger.RemoveNode(node))
 	e.o.Triggers.Wake()
 }

@@ -58,6 +58,21 @@ func (r *nodeReconciler) newMaintenanceWork(in maintenance.Input, status fettlev
 	return w
 }
 
+// relistJobsAfterChange keeps the status of a changed spec from repeating what the earlier spec did to the jobs.
+func (r *nodeReconciler) relistJobsAfterChange(ctx context.Context, in *maintenance.Input, rules drains.Rules) error {
+	m := in.Maintenance
+	if in.Protected == nil || in.Protected.Left == 0 || m.Status.ObservedGeneration == m.Generation {
+		return nil
+	}
+	pods, err := r.executor.drainer.Pods(ctx, r.node.Name)
+	if err != nil {
+		return err
+	}
+	in.Protected = progressOfDrain(eviction.Progress{Remaining: r.besideOtherWork(rules).Protected(pods, r.watchedBudgets(ctx))})
+	r.executor.admissions.update(r.node.Name, fettlev1alpha1.MaintenanceWork, func(s *admissionState) { s.protected = in.Protected })
+	return nil
+}
+
 // recordDrainStart amends a Maintenance that is about to evict its first pod, and reports whether it did. The evictions wait for
 // that write, so that every leader recognizes the same pods as replacements.
 func (r *nodeReconciler) recordDrainStart(ctx context.Context, work source, next planner.Step) (bool, error) {

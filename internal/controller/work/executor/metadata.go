@@ -66,6 +66,7 @@ func (e *Executor) maintenanceMetadata(s *view.Snapshot, node *corev1.Node, entr
 		case m.Status.NodeUID != node.UID, !maintenance.Cordons(m), maintenance.EnclosesWork(m, history):
 		case maintenance.WaitsClosed(m):
 			want.Cordon = cmp.Or(want.Cordon, m.Name)
+			want.Requested = want.Requested || m.Spec.Repair == nil
 		case m.Quarantines():
 			want.Cordon = cmp.Or(want.Cordon, m.Name)
 			want.Requested = want.Requested || m.Spec.Repair == nil

@@ -55,8 +55,13 @@ func (e *Executor) reportBlockedCrash(hit gpupods.Hit, remaining []eviction.Rema
 }
 
 // reportAwaited emits an event for each pod that a drain waits for, because it is a job or its eviction is blocked. A crashed pod
-// has its own events.
+// has its own events, and so has one whose eviction has a date.
 func (r *nodeReconciler) reportAwaited(pods []corev1.Pod, remaining []eviction.Remaining, cause string) {
+	if slices.ContainsFunc(r.o.Ledger.HistoryOf(r.node.Name), func(m *fettlev1alpha1.Maintenance) bool {
+		return maintenance.PlansEviction(m) && !maintenance.IsEvictionDue(m, r.now) && maintenance.EvictionCause(m) == cause
+	}) {
+		return
+	}
 	crashed := gpupods.CrashedPods(gpupods.Hits(r.node, r.host, pods))
 	for i := range pods {
 		pod := &pods[i]
@@ -83,8 +88,7 @@ func (r *nodeReconciler) reportAwaited(pods []corev1.Pod, remaining []eviction.R
 
 // reportJobsBeforeAdmission is reportAwaited for a Maintenance that has no drain yet. Call it when its status has changed.
 func (r *nodeReconciler) reportJobsBeforeAdmission(ctx context.Context, in maintenance.Input, m *fettlev1alpha1.Maintenance) {
-	announcesEviction := m.Spec.EvictAfter != nil && m.Status.Phase == fettlev1alpha1.MaintenanceWaiting
-	if !announcesEviction && !maintenance.AwaitsJobsUnadmitted(m, in.Permit) {
+	if !maintenance.AwaitsJobsUnadmitted(m, in.Permit) {
 		return
 	}
 	pods, err := r.executor.drainer.Pods(ctx, m.Spec.NodeName)

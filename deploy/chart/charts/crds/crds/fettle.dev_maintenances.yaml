@@ -78,8 +78,8 @@ spec:
               bulk:
                 description: |-
                   bulk marks one of many requests with the same cause. If it is Planned, it waits for an hour after a person or another tool
-                  has cordoned the node. If it changes the host, it skips a node that is on hold or quarantined. The
-                  plugin sets it unless it is given the name of exactly one node.
+                  has cordoned the node. If it changes the host, it waits while the node is on hold or quarantined. It halts for harm even if it
+                  is Urgent. The plugin sets it unless it is given the name of exactly one node.
                 type: boolean
               cancelled:
                 description: |-
@@ -144,7 +144,7 @@ spec:
               evictAfter:
                 description: |-
                   evictAfter is when the Maintenance stops waiting for protected pods. Until then it waits for them, even if it is Urgent. Afterwards
-                  it evicts them, even with whenIdle. Windows, freezes, the budget and PodDisruptionBudgets still apply.
+                  it evicts them, even with whenIdle, and goes before planned work that only waits for jobs. Windows, freezes, the budget and PodDisruptionBudgets still apply.
                 format: date-time
                 maxItems: 0
                 minItems: 1
@@ -153,8 +153,9 @@ spec:
               expires:
                 description: |-
                   expires is when the Maintenance is cancelled if it has not started. An example is "2036-12-23T00:00:00Z".
-                  Without it, a Maintenance may wait for 7 days from its creation, notBefore or evictAfter, whichever is last. Freezes, pauses, halts,
-                  and a fleet that is Suspended or Blind do not count. That limit ends once it has had a turn on a busy node.
+                  Without it, a Maintenance may wait for 7 days from its creation, its last change, notBefore or evictAfter, whichever is last. Freezes,
+                  pauses, halts, a hold or a quarantine of the node, and a fleet that is Suspended or Blind do not count. That limit ends once it has had
+                  a turn on a busy node, or has cordoned its node.
                 format: date-time
                 maxItems: 0
                 minItems: 1
@@ -1341,8 +1342,8 @@ spec:
                 type: array
                 x-kubernetes-list-type: atomic
               closeTime:
-                description: closeTime is when a repair that has to wait cordoned
-                  its node.
+                description: closeTime is when a repair or an urgent hold that has
+                  to wait cordoned its node.
                 format: date-time
                 maxItems: 0
                 minItems: 1

@@ -1,0 +1,145 @@
+package maintain
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/decide/maintenance"
+	"github.com/fettle-dev/fettle/internal/plugin/fleet"
+	"github.com/fettle-dev/fettle/internal/plugin/operate"
+	"github.com/fettle-dev/fettle/internal/plugin/plan"
+	"github.com/fettle-dev/fettle/internal/plugin/session"
+	"github.com/fettle-dev/fettle/internal/text"
+)
+
+// announce prints what the user must know before confirming. Its result completes the sentence "This will".
+func (r *request) announce(ctx context.Context, s *session.Session, c client.Client, history map[string][]*fettlev1alpha1.Maintenance, orders []order) string {
+	r.warnOfHistory(s, history, orders)
+	var drained []*fettlev1alpha1.Maintenance
+	for _, o := range orders {
+		drained = append(drained, o.wanted)
+	}
+	if r.step.TestGPUs != nil {
+		testable := warnOfUntestable(ctx, s, c, nodesOf(drained))
+		drained = fleet.Where(drained, func(m *fettlev1alpha1.Maintenance) bool { return slices.Contains(testable, m.Spec.NodeName) })
+	}
+	if len(drained) == 0 {
+		return "only record that the GPUs were not tested, unless the cause ends before the request starts"
+	}
+	announceJobs(ctx, s, c, drained)
+	operate.WarnIfFleetPaused(ctx, s, c)
+	pending := fleet.Where(drained, func(m *fettlev1alpha1.Maintenance) bool { return !maintenance.Acted(m) })
+	hasDate := func(m *fettlev1alpha1.Maintenance) bool { return m.Spec.NotBefore != nil || m.Spec.EvictAfter != nil }
+	if len(pending) > 1 || slices.ContainsFunc(pending, hasDate) { // otherwise the controller's answer has the obstacle
+		plan.WarnOfObstacles(ctx, s, pending)
+	}
+	return r.describeOrders(s, orders, drained)
+}
+
+// describeOrders prints the dates of the new requests, and the old and new values of the others. Its result is that of announce.
+func (r *request) describeOrders(s *session.Session, orders []order, drained []*fettlev1alpha1.Maintenance) string {
+	var changes nodeGroups
+	var changed []string
+	for _, o := range orders {
+		if o.earlier == nil || maintenance.Acted(o.earlier) {
+			continue
+		}
+		e, question := o.compare()
+		changes.add(question, o.wanted.Spec.NodeName)
+		if len(e.spec) > 0 {
+			changed = append(changed, o.wanted.Spec.NodeName)
+		}
+	}
+	changes.each(func(nodes, question string) {
+		fmt.Fprintf(s.ErrOut, "The %s of %s exists already: %s.\n", r.verb(), nodes, question)
+	})
+	isNew := func(m *fettlev1alpha1.Maintenance) bool { return m.Name == "" }
+	created := nodesOf(fleet.Where(drained, isNew))
+	if dates := r.describeDates(); dates != "" && len(created) > 0 {
+		fmt.Fprintf(s.ErrOut, "The %s of %s %s.\n", r.verb(), operate.DescribeNodes(created), dates)
+	}
+	change := fmt.Sprintf("change the %s of %s", r.verb(), operate.DescribeNodes(changed))
+	switch {
+	case len(changed) == 0 && len(created) == 0:
+		return fmt.Sprintf("leave the %s of %s as it is", r.verb(), operate.DescribeNodes(nodesOf(drained)))
+	case len(changed) == 0:
+		return fmt.Sprintf(r.effect, operate.DescribeNodes(created))
+	case len(created) == 0:
+		return change
+	}
+	return fmt.Sprintf(r.effect, operate.DescribeNodes(created)) + ", and " + change
+}
+
+// warnOfHistory warns of what the other Maintenances of the nodes mean for the orders.
+func (r *request) warnOfHistory(s *session.Session, history map[string][]*fettlev1alpha1.Maintenance, orders []order) {
+	var warnings nodeGroups
+	for _, o := range orders {
+		node := o.wanted.Spec.NodeName
+		warnings.add(r.describeTechnician(o, history[node]), node)
+		if o.kept != "" {
+			warnings.add("the request keeps "+o.kept+", which was set for one node alone; to change that, name only that node", node)
+		}
+		if o.overdue {
+			warnings.add("the time to evict has passed, and stays; to postpone the request, first repeat it with --evict-after="+noDate, node)
+		}
+		if o.earlier == nil {
+			warnings.add(r.describeCancellation(history[node]), node)
+			warnings.add(r.describeOtherHold(s, history[node]), node)
+		}
+	}
+	warnings.each(func(nodes, warning string) { s.Warnf("on %s, %s", nodes, warning) })
+}
+
+// describeTechnician returns what a hold or a quarantine of the node means for an order, or "".
+func (r *request) describeTechnician(o order, history []*fettlev1alpha1.Maintenance) string {
+	state := ""
+	switch {
+	case slices.ContainsFunc(history, (*fettlev1alpha1.Maintenance).Quarantines):
+		state = "quarantine"
+	case r.step.Hold == nil && slices.ContainsFunc(history, maintenance.KeepsNodeOnHold):
+		state = "hold"
+	default:
+		return ""
+	}
+	waits := o.wanted.Spec.Bulk || o.earlier != nil && maintenance.AwaitsTechnician(o.earlier)
+	switch {
+	case r.step.Hold != nil:
+		return "the quarantine continues beside the hold, and release ends both"
+	case waits:
+		return fmt.Sprintf("the %s waits until the %s has ended; to run it sooner, name only that node, without dates", r.verb(), state)
+	}
+	return fmt.Sprintf("the %s does not delay the %s, and continues afterwards; check that nobody is working there", state, r.verb())
+}
+
+// describeCancellation returns a warning if a person has cancelled the latest request like this one, or "".
+func (r *request) describeCancellation(history []*fettlev1alpha1.Maintenance) string {
+	same := fleet.Where(history, func(m *fettlev1alpha1.Maintenance) bool { return m.Spec.Reason == r.reason && r.hasStepOf(m) })
+	if !r.bulk || len(same) == 0 || !same[len(same)-1].Spec.Cancelled {
+		return ""
+	}
+	return fmt.Sprintf("the %s for this reason was cancelled, and is requested again", r.verb())
+}
+
+// describeOtherHold returns a warning if a new hold is the second of its node, or "".
+func (r *request) describeOtherHold(s *session.Session, history []*fettlev1alpha1.Maintenance) string {
+	holds := fleet.Where(history, func(m *fettlev1alpha1.Maintenance) bool {
+		return maintenance.Holds(m) && !m.Finished() && !m.Spec.Released && !maintenance.IsCancelled(m)
+	})
+	if r.step.Hold == nil || len(holds) == 0 {
+		return ""
+	}
+	first := holds[0]
+	its := dates{notBefore: date{at: first.Spec.NotBefore}, evictAfter: date{at: first.Spec.EvictAfter}}
+	warning := fmt.Sprintf("this is a second hold beside %q%s", first.Spec.Reason, text.Prefixed(", which ", its.describeDates()))
+	switch {
+	case maintenance.Acted(first):
+		return warning + "; each needs its own release"
+	case r.bulk:
+		return warning + "; to move that one instead, give its reason"
+	}
+	return warning + "; to move that one instead, give the new dates to: " + s.Hints().Request(first)
+}

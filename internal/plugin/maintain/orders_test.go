@@ -1,0 +1,94 @@
+package maintain
+
+import (
+	"encoding/json"
+	"strings"
+	"testing"
+	"time"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+)
+
+func TestRepeatedRequestChangesOnlyWhatItNames(t *testing.T) {
+	day := func(n int) date { return date{new(metav1.Date(2030, 1, n, 0, 0, 0, 0, time.UTC)), true} }
+	none := date{given: true}
+	const (
+		starts = `spec: {notBefore: "2030-01-03T00:00:00Z"}`
+		evicts = `spec: {evictAfter: "2030-01-05T00:00:00Z"}`
+		passed = `spec: {evictAfter: "2030-01-01T00:00:00Z"}`
+		expiry = `spec: {expires: "2030-01-09T00:00:00Z"}`
+		idle   = `spec: {whenIdle: true}`
+		urgent = `spec: {urgency: Urgent}`
+		bulk   = `spec: {bulk: true}`
+		spared = `metadata: {annotations: {fettle.dev/own-dates: evict-after}}`
+	)
+	type parts = []string
+	for name, test := range map[string]struct {
+		earlier parts
+		request request
+		// want is the patch of the spec, and the annotation, or a part of the error.
+		want string
+	}{
+		"no flag":                     {parts{starts, evicts, expiry, idle}, request{}, `{}`},
+		"the same dates":              {parts{starts, evicts}, request{dates: dates{notBefore: day(3), evictAfter: day(5)}}, `{}`},
+		"one of two dates":            {parts{starts, evicts, idle}, request{dates: dates{evictAfter: day(6)}}, `{"evictAfter":"2030-01-06T00:00:00Z"}`},
+		"one date of urgent work":     {parts{starts, evicts, urgent}, request{urgent: true, dates: dates{evictAfter: day(6)}}, `{"evictAfter":"2030-01-06T00:00:00Z"}`},
+		"another expiry":              {nil, request{dates: dates{expires: day(9)}}, `{"expires":"2030-01-09T00:00:00Z"}`},
+		"none":                        {parts{starts, evicts}, request{dates: dates{evictAfter: none}}, `{"evictAfter":null} evict-after not-before`},
+		"when idle is added":          {parts{evicts}, request{whenIdle: true, whenIdleGiven: true}, `{"whenIdle":true}`},
+		"when idle is false":          {parts{idle}, request{whenIdleGiven: true}, `{"whenIdle":false}`},
+		"urgent alone":                {parts{starts, evicts, expiry, idle}, request{urgent: true}, `{"evictAfter":null,"notBefore":null,"urgency":"Urgent","whenIdle":false}`},
+		"urgent when idle":            {parts{evicts, idle}, request{urgent: true, whenIdle: true, whenIdleGiven: true}, `{"urgency":"Urgent"}`},
+		"only urgent ends protection": {parts{evicts, urgent}, request{dates: dates{evictAfter: none}}, "would evict its jobs now"},
+		"the merged dates are wrong":  {parts{starts, evicts}, request{dates: dates{notBefore: day(6)}}, "must not be earlier"},
+		"it has begun":                {parts{active, acted}, request{bulk: true, dates: dates{notBefore: day(4)}}, `{}`},
+		"a date that has passed":      {parts{passed, bulk}, request{bulk: true, dates: dates{evictAfter: day(8)}}, `{}`},
+		"a visit that was missed":     {parts{passed}, request{dates: dates{notBefore: day(7), evictAfter: day(8)}}, `{"evictAfter":"2030-01-08T00:00:00Z","notBefore":"2030-01-07T00:00:00Z"}`},
+
+		"one node without dates":      {parts{bulk, evicts}, request{}, `{"bulk":false} `},
+		"one node with its own date":  {parts{bulk, evicts}, request{dates: dates{evictAfter: day(8)}}, `{"evictAfter":"2030-01-08T00:00:00Z"} evict-after`},
+		"one node pins the same date": {parts{bulk, evicts}, request{dates: dates{evictAfter: day(5)}}, `{} evict-after`},
+		"a pool moves its date":       {parts{bulk, evicts}, request{bulk: true, dates: dates{evictAfter: day(4)}}, `{"evictAfter":"2030-01-04T00:00:00Z"}`},
+		"a pool keeps an own date":    {parts{bulk, evicts, spared}, request{bulk: true, dates: dates{notBefore: day(3), evictAfter: day(4)}}, `{"notBefore":"2030-01-03T00:00:00Z"}`},
+		"also one without the mark":   {parts{evicts}, request{bulk: true, dates: dates{notBefore: day(3), evictAfter: day(4)}}, `{"notBefore":"2030-01-03T00:00:00Z"} evict-after`},
+		"also an urgent pool":         {parts{bulk, evicts, idle, spared}, request{bulk: true, urgent: true}, `{"urgency":"Urgent"}`},
+	} {
+		r := test.request
+		r.requestVerb, r.reason = reboot, "r"
+		history := map[string][]*fettlev1alpha1.Maintenance{"a": {parse("m", append(parts{aReboot}, test.earlier...)...)}}
+		orders, err := r.orders(history, []string{"a"}, day(2).at.Time)
+		if err != nil {
+			if !strings.Contains(err.Error(), test.want) || strings.HasPrefix(test.want, "{") {
+				t.Errorf("%s: %v", name, err)
+			}
+			continue
+		}
+		e, _ := orders[0].compare()
+		got, _ := json.Marshal(e.spec)
+		for _, own := range e.annotations {
+			got = append(got, " "+own...)
+		}
+		if string(got) != test.want {
+			t.Errorf("%s: got %s", name, got)
+		}
+	}
+}
+
+func TestOnlyARequestForNowPassesOneThatAwaitsARelease(t *testing.T) {
+	history := []*fettlev1alpha1.Maintenance{parse("m", aReboot, awaitsRelease, `spec: {bulk: true}`)}
+	for name, test := range map[string]struct {
+		request request
+		isNew   bool
+	}{
+		"one node":             {request{}, true},
+		"one node, urgent":     {request{urgent: true}, true},
+		"one node, and a date": {request{dates: dates{evictAfter: date{given: true}}}, false},
+		"several nodes":        {request{bulk: true}, false},
+	} {
+		if got := test.request.repeated(parse("", aReboot), history); (got == nil) != test.isNew {
+			t.Errorf("%s: got %v", name, got)
+		}
+	}
+}
