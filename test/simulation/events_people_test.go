@@ -139,7 +139,7 @@ func (w *world) resumeRequests() {
 	var last *fettlev1alpha1.Maintenance
 	halted := false
 	for _, m := range w.maintenances() {
-		if m.Spec.Repair != nil || m.Spec.Urgency == fettlev1alpha1.UrgencyUrgent {
+		if m.Spec.Repair != nil || m.Spec.Urgency == fettlev1alpha1.UrgencyUrgent && !m.Spec.Bulk {
 			continue
 		}
 		halted = halted || m.Status.WaitingFor != nil && m.Status.WaitingFor.Reason == "Halted"

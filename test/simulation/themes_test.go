@@ -106,6 +106,11 @@ var themes = []theme{
 	{protection: promises.CrashedPod, also: promises.CrashInStorm, opening: (*world).crashAloneThenInStorm, shape: shipped(4, 0)},
 	{protection: promises.LastingTicket, opening: (*world).failBeyondRepairs, shape: shipped(8, 0)},
 	{opening: (*world).testGPUs, shape: shippedWithGPUTests},
+
+	{protection: promises.LeftToTechnician, also: promises.KeptRequest, opening: (*world).rebootBesideTechnician},
+	{protection: promises.DateInBudget, also: promises.DateOnNode, opening: (*world).rebootByDateBesideRollout, shape: func(s *setup) { s.disruption = "{maxUnavailable: 1}" }},
+	{protection: promises.UrgentRequestHarm, opening: harmThree((*world).requestUrgentReboot, unstableKernel)},
+	{work: dateEvents, events: technicianEvents},
 }
 
 func (th theme) protections() []promises.Protection {

@@ -65,7 +65,7 @@ func (h *history) mayBeExempt(node string) bool {
 // budgetSpenders returns the other nodes that count against work.
 func budgetSpenders(h *history, w work) (nodes []string) {
 	for node := range h.now().nodes {
-		if node != w.node && h.now().rackOf(node) == "" && spendsBudget(h, node, w.urgent) {
+		if node != w.node && h.now().rackOf(node) == "" && spendsBudget(h, node, w.passesParked()) {
 			nodes = append(nodes, node)
 		}
 	}
@@ -74,17 +74,17 @@ func budgetSpenders(h *history, w work) (nodes []string) {
 }
 
 // spendsBudget makes no allowance for lag if the controller itself has admitted the node.
-func spendsBudget(h *history, node string, forUrgentWork bool) bool {
+func spendsBudget(h *history, node string, passesParked bool) bool {
 	waits := func(s *state) bool {
 		return s.hasWork(node, s.waitsForPods) || s.closedForRepair(node) && !s.hasWork(node, isDisruptive)
 	}
 	inRollout := h.now().hasWork(node, func(w work) bool {
 		return isRollout(w) && w.disruptive && !h.possibly(func(s *state) bool { return s.suspended(w) })
 	})
-	if h.mayBeExempt(node) && !inRollout || forUrgentWork && h.possibly(waits) {
+	if h.mayBeExempt(node) && !inRollout || passesParked && h.possibly(waits) {
 		return false
 	}
-	if forUrgentWork && h.now().hasWork(node, mayWaitForPods) {
+	if passesParked && h.now().hasWork(node, mayWaitForPods) {
 		return false // it may be waiting for budget again; drainedOnBudget covers its drain
 	}
 	running := h.now().hasWork(node, func(w work) bool { return w.disruptive && !h.possibly(func(s *state) bool { return s.suspended(w) }) })

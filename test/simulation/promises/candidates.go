@@ -62,7 +62,7 @@ func drains(step fettlev1alpha1.MaintenanceStep) bool {
 
 func (s *state) wantedRequests(node string) (wanted []work) {
 	for _, m := range s.maintenances {
-		waits := m.Status.StartTime == nil && !m.Finished() && !m.Spec.Cancelled
+		waits := m.Status.StartTime == nil && !m.Finished() && !m.Spec.Cancelled && (m.Spec.NotBefore == nil || m.Spec.NotBefore.Time.Before(time.Now()))
 		isOwn := m.Spec.NodeName == node && m.Spec.Repair == nil
 		if waits && isOwn && drains(m.Spec.Steps[0]) {
 			wanted = append(wanted, s.specifiedWork(m))

@@ -63,7 +63,7 @@ func NewChecker() *Checker {
 			evidencePromise:                  {enforcement(evidencePromise), newEvidence(), takeBack{}},
 			"4 (at most once)":               {newAtMostOnce(), newReplacements()},
 			memoryPromise:                    {enforcement(memoryPromise), newRemembered()},
-			"6 (progress)":                   {progress, crashes{progress}, tickets{}, writeLoops{}, handoverLoops{}},
+			"6 (progress)":                   {progress, crashes{progress}, tickets{}, writeLoops{}, handoverLoops{}, keptRequests{}},
 			"7 (only its own faults)":        {newBlame(), returns{}, silencing{}},
 			harmPromise:                      {enforcement(harmPromise), erasedFaults{progress, map[string]time.Time{}}, spreading{}},
 			"9 (a faulty node takes no job)": {closing{}},

@@ -15,7 +15,7 @@ func (cordons) observe(h *history, e event, fail failFunc) {
 	switch e := e.(type) {
 	case cordonChanged:
 		forRequest := anyOf(h.now().maintenances, func(m *fettlev1alpha1.Maintenance) bool {
-			return m.Spec.NodeName == e.node && m.Spec.Repair == nil && (m.Active() || m.Quarantines())
+			return m.Spec.NodeName == e.node && m.Spec.Repair == nil && (m.Active() || m.Quarantines() || m.Status.CloseTime != nil && !m.Finished())
 		})
 		switch {
 		case !e.Controller:

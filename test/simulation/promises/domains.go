@@ -57,7 +57,7 @@ func workInOtherDomains(h *history, w work) (nodes []string) {
 	}
 	for node := range h.now().nodes {
 		wasHeld := h.now().hasWork(node, func(other work) bool { return other.wasHold || other.asked }) // its release does not take the domain
-		if node != w.node && !wasHeld && spendsBudget(h, node, w.urgent) && surelyReturns(h, node) {
+		if node != w.node && !wasHeld && spendsBudget(h, node, w.passesParked()) && surelyReturns(h, node) {
 			nodes = append(nodes, node)
 		}
 	}

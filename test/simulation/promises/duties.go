@@ -78,6 +78,9 @@ var duties = []duty{
 	{CrashedPod, evictsCrashedPod},
 	{CrashInStorm, whileKnown(keepsCrashedPod)},
 	{LastingTicket, listsLastingFault},
+	{KeptRequest, followsTechnician},
+	{DateOnNode, passesWaitingWork(true)},
+	{DateInBudget, passesWaitingWork(false)},
 	{LeftToRepair, func(h *history, e event) bool {
 		a, is := e.(admitted)
 		return is && isRollout(a.work) && slices.ContainsFunc(h.episodes, func(p *episode) bool { return h.belongsToRepair(p) && !h.now().inQuarantine(p.node) })

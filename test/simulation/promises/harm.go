@@ -22,7 +22,7 @@ const (
 	day = 24 * time.Hour
 )
 
-// cause is what one halt stops. Urgent requests have the zero cause.
+// cause is what one halt stops. An urgent request for one node has the zero cause.
 type cause struct{ nodeWright, version, rule, reason string }
 
 func (w work) cause() cause {
@@ -31,7 +31,7 @@ func (w work) cause() cause {
 		return cause{nodeWright: w.NodeWright, version: w.version}
 	case w.policy != "":
 		return cause{rule: w.fault}
-	case w.urgent:
+	case w.urgent && !w.bulk:
 		return cause{}
 	}
 	return cause{reason: w.reason}
@@ -200,7 +200,7 @@ func (v *visit) noteDeletion(h *history) {
 
 // findLateFault looks only at the first fault since a node's return.
 func (v *visit) findLateFault(h *history) {
-	if v.urgent || !v.evident.IsZero() || time.Since(v.returned) > day-lag {
+	if v.urgent && !v.bulk || !v.evident.IsZero() || time.Since(v.returned) > day-lag {
 		return
 	}
 	at := slices.IndexFunc(h.onsets, func(o onset) bool { return o.node == v.node && o.at.After(v.started) && isFatal(o.fault) })
@@ -267,6 +267,10 @@ func haltedForHarm(late bool) func(*history, work) bool {
 		}
 		return all.Len() >= harmLimit && late == (early.Len() < harmLimit) && !h.mayRetry(w)
 	}
+}
+
+func haltedForAnyHarm(h *history, w work) bool {
+	return haltedForHarm(false)(h, w) || haltedForHarm(true)(h, w)
 }
 
 // mayRetry reports whether a rollout returns to a node that it has left unfinished, or is being deleted.

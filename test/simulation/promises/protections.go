@@ -39,6 +39,8 @@ const (
 	RackBudget         Protection = "rack-budget"
 	Freeze             Protection = "freeze"
 	EarlierCordon      Protection = "earlier-cordon"
+	UrgentRequestHarm  Protection = "urgent-request-harm"
+	LeftToTechnician   Protection = "left-to-technician"
 )
 
 // These have a row in duties instead.
@@ -76,6 +78,9 @@ const (
 	LastingTicket      Protection = "lasting-ticket"
 	LeftToRepair       Protection = "left-to-repair"
 	UnnamedJobs        Protection = "unnamed-jobs"
+	KeptRequest        Protection = "kept-request"
+	DateOnNode         Protection = "date-on-node"
+	DateInBudget       Protection = "date-in-budget"
 )
 
 // moment is a set of the points at which work goes on.
@@ -137,6 +142,8 @@ var protections = []protection{
 	{RackBudget, guardsPromise, admission, isPlannedDisruption, exceedsRackBudget, "other racks spend the budget"},
 	{Freeze, guardsPromise, admission | firstStep, isUrgentRepair, isFrozenService, "a freeze is active, and the node only needs service"},
 	{EarlierCordon, guardsPromise, admission, isUrgentRepair, wasCordonedBeforeFault, "someone else cordoned the node before its fault"},
+	{UrgentRequestHarm, harmPromise, admission | firstStep, isUrgentForMany, haltedForAnyHarm, "urgent requests with its reason have harmed three nodes"},
+	{LeftToTechnician, guardsPromise, admission | firstStep, changesHost, awaitsTechnician, "a hold or a quarantine has the node"},
 }
 
 // Protections returns the names of all guards and limits.

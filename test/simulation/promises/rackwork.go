@@ -34,7 +34,7 @@ func exceedsRackBudget(h *history, w work) bool {
 	taken := sets.New[string]()
 	for node := range s.nodes {
 		all.Insert(s.rackOf(node))
-		if spendsBudget(h, node, w.urgent) && !s.hasWork(node, h.mayStraggle) && surelyReturns(h, node) && h.surely(func(s *state) bool { return s.hasWork(node, isDrainedForPlan) }) {
+		if spendsBudget(h, node, w.passesParked()) && !s.hasWork(node, h.mayStraggle) && surelyReturns(h, node) && h.surely(func(s *state) bool { return s.hasWork(node, isDrainedForPlan) }) {
 			taken.Insert(s.rackOf(node))
 		}
 	}

@@ -59,7 +59,7 @@ func checkLeftAlone(h *history, w work, fail failFunc) {
 			continue
 		}
 		wasSafe := h.ever(m.Status.EndTime.Time, func(s *state) bool { return isSafe(s.maintenances[name]) })
-		if isRollout(w) || w.bulk && !w.wasHold || isRepair(w) && wasSafe {
+		if isRollout(w) || isRepair(w) && wasSafe {
 			fail(w.node, "%s was admitted although Maintenance %s has quarantined the node", w.Source, name)
 		}
 	}

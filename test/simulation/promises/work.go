@@ -25,8 +25,11 @@ type work struct {
 	reason string
 	bulk   bool
 	urgent bool
-	// steps is false for a Maintenance that only quarantines its node.
-	steps bool
+	// created is the time of a request. dated is true if it has evictAfter, and due from then on.
+	created    time.Time
+	dated, due bool
+	// steps is false for a Maintenance that only quarantines its node. onlyQuarantines states that before its admission.
+	steps, onlyQuarantines bool
 	// disruptive is false for work that leaves its node in service.
 	disruptive bool
 	// protects is true if the work waits for protected pods. With whenIdle, it leaves the node in service meanwhile.
@@ -52,6 +55,9 @@ type work struct {
 }
 
 func (w work) urgentRepair() bool { return w.urgent && w.policy != "" }
+
+// passesParked reports whether the nodes that only wait for their jobs do not count against the work.
+func (w work) passesParked() bool { return w.urgent || w.due }
 
 func (s *state) findWork() map[workKey]work {
 	all := map[workKey]work{}
@@ -86,6 +92,12 @@ func (s *state) specifiedWork(m *fettlev1alpha1.Maintenance) work {
 		holds:    m.Spec.Steps[0].Hold != nil && !m.Spec.Released,
 		wasHold:  m.Spec.Steps[0].Hold != nil,
 	}
+	w.created = m.CreationTimestamp.Time
+	w.onlyQuarantines = m.Spec.Steps[0].Quarantine != nil
+	w.dated = m.Spec.EvictAfter != nil
+	if w.due = isDue(m, time.Now()); w.due {
+		w.protects, w.allJobs, w.whenIdle = false, false, false
+	}
 	if m.Spec.Repair != nil {
 		w.policy = m.Spec.Repair.Policy
 	}
@@ -116,7 +128,7 @@ func (s *state) maintenanceWork(m *fettlev1alpha1.Maintenance) work {
 }
 
 func letsJobsFinish(m *fettlev1alpha1.Maintenance) bool {
-	return m.Spec.Urgency != fettlev1alpha1.UrgencyUrgent || m.Spec.WhenIdle || finishesJobs(repairedFault(m))
+	return m.Spec.Urgency != fettlev1alpha1.UrgencyUrgent || m.Spec.WhenIdle || m.Spec.EvictAfter != nil || finishesJobs(repairedFault(m))
 }
 
 // protects reports whether a Maintenance waits for the protected pods, which are jobs too.
@@ -174,6 +186,8 @@ func isPlannedRequest(w work) bool {
 	return w.steps && w.Maintenance != "" && w.policy == "" && !w.urgent
 }
 
+func isUrgentForMany(w work) bool { return w.steps && w.policy == "" && w.urgent && w.bulk }
+
 func isRollout(w work) bool { return w.NodeWright != "" }
 
 func isMaintenance(w work) bool { return w.steps && w.Maintenance != "" }
@@ -189,7 +203,9 @@ func isDisruptive(w work) bool { return w.disruptive }
 
 func isCommitted(w work) bool { return w.disruptive && w.committed }
 
-func mayWaitForPods(w work) bool { return (w.protects || finishesJobs(w.fault)) && !w.committed }
+func mayWaitForPods(w work) bool {
+	return (w.protects || w.dated || finishesJobs(w.fault)) && !w.committed
+}
 
 // waitsForPods reports whether work only waits for its protected pods, or for all jobs if it lets them finish.
 func (s *state) waitsForPods(w work) bool {

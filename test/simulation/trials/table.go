@@ -61,6 +61,8 @@ var trials = []trial{
 	{promises.PoolBudget, planner, "budget", "if a.fleet.Budget != nil { a.fleet.Budget.MaxInPool = nil }"},
 	{promises.Freeze, repair, "Result.delayFor", "n.Frozen = false"},
 	{promises.EarlierCordon, repair, "Fleet.isLeftToOthers", "return false"},
+	{promises.UrgentRequestHarm, maintenance, "AnswersForHarm", "return !IsUrgent(m)"},
+	{promises.LeftToTechnician, maintenance, "TechnicianWait", "return planner.Wait{}"},
 
 	{promises.RepairBeyondBudget, planner, "admitter.isFree", "if a.fleet.Budget != nil && c.kind == UrgentRepair { return false }"},
 	{promises.OtherRules, repair, "Result.haltOn", `for i := range r.Status.Rules { if r.Status.Rules[i].Halted != "" { rule = i } }`},
@@ -96,4 +98,7 @@ var trials = []trial{
 	{promises.LastingTicket, ticket, "Lasting", "return nil"},
 	{promises.LeftToRepair, planner, "admitter.repairWait", "return Wait{}"},
 	{promises.UnnamedJobs, drains, "WaitsForUnnamedJobs", "return false"},
+	{promises.KeptRequest, maintenance, "view.endBeforeAdmission", `if v.Stop.Reason.AwaitsTechnician() { return v.finish(fettlev1alpha1.MaintenanceCancelled, "Skipped", "") }`},
+	{promises.DateOnNode, planner, "Request.rank", "return RankOf(r.Kind.Urgent(), r.FinishesJobs)"},
+	{promises.DateInBudget, planner, "candidate.passesParked", "return c.kind.Urgent()"},
 }
