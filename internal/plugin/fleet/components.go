@@ -23,8 +23,8 @@ type Component struct {
 	// Version is the tag of the image.
 	Version string `json:"version"`
 
-	Created  time.Time
-	Selector *metav1.LabelSelector
+	Created  time.Time             `json:"-"`
+	Selector *metav1.LabelSelector `json:"-"`
 }
 
 // Components returns the workloads, sorted by name.

@@ -91,13 +91,15 @@ type Node struct {
 	// Rack is set under disruption.wholeRacks.
 	Rack string `json:"rack,omitempty"`
 
-	// KubeletDown and silent are the states of the kubelet and the agent, whatever the verdict is.
-	KubeletDown, AgentSilent bool
-	AgentStarted             time.Time
+	// KubeletDown and AgentSilent are the states of the kubelet and the agent, whatever the verdict is.
+	KubeletDown bool `json:"kubeletDown"`
+	AgentSilent bool `json:"agentSilent"`
+	// Dead is true if the node has a ticket because both are silent.
+	Dead         bool      `json:"dead"`
+	AgentStarted time.Time `json:"agentStarted,omitzero"`
+
 	// queued is true if a repair has closed the node, and waits for more than its jobs.
 	queued bool
-	// Dead is true if the node has a ticket because both are silent.
-	Dead bool
 	// quarantinedFor distinguishes quarantines that have the same Reason.
 	quarantinedFor string
 }
