@@ -66,7 +66,7 @@ func blameOwnWork(fault *episode, episodes []episode) bool {
 		case work.hasCaused(fault):
 			fault.becomePartOf(work)
 			return true
-		case fault.repeats > 0 && !fault.OfHardware() && work.includes(fault.first):
+		case fault.repeats > 0 && !isPartFailure(fault.class()) && work.includes(fault.first):
 			fault.repeats--
 		}
 	}
@@ -85,7 +85,7 @@ func (e *episode) hasCaused(fault *episode) bool {
 		return false
 	}
 	endedWithWork := e.includes(fault.ended)
-	if fault.OfHardware() {
+	if isPartFailure(fault.class()) {
 		return endedWithWork && !fault.began.After(e.harmed)
 	}
 	return endedWithWork || !e.harmed.IsZero()

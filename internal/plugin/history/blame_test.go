@@ -12,6 +12,8 @@ import (
 	"github.com/fettle-dev/fettle/internal/decide/capacity"
 	"github.com/fettle-dev/fettle/internal/plugin/fleet"
 	"github.com/fettle-dev/fettle/internal/plugin/fleet/fleettest"
+	"github.com/fettle-dev/fettle/internal/reasons"
+	"github.com/fettle-dev/fettle/internal/reasons/builtin"
 )
 
 func minutesAgo(minutes int) string {
@@ -26,6 +28,8 @@ func recordEntry(from, to int, reason, more string) string {
 	class := "NotHardware"
 	if (capacity.Why{Reason: reason}).OfHardware() {
 		class = "Broken"
+	} else if builtin.Reason(reason).Class == reasons.NeedsVisit {
+		class = "NeedsVisit"
 	}
 	return fmt.Sprintf(`{check: c, reason: %s, class: %s, start: %q%s}`, reason, class, minutesAgo(from), more)
 }
@@ -60,6 +64,7 @@ func TestVictimsOfARolloutAreNoOffenders(t *testing.T) {
 		"fault from before":  {texts{rolledBack, withRecord(recordEntry(70, 22, "DriverNotLoaded", ""))}, "1 rollout 40m, 1 fault 0m, 1 driver 1.1.0 40m, 1 a 0m"},
 		"sound rollout":      {texts{logged(work(60, 20)), withRecord(unloaded)}, "1 rollout 40m"},
 		"GPU fails in drain": {texts{logged(work(60, 20)), withRecord(recordEntry(55, 22, "GPULost", ""))}, "1 rollout 40m, 1 fault 0m, 1 a 0m"},
+		"fan fails in drain": {texts{logged(work(60, 20)), withRecord(recordEntry(55, 22, "FanRedundancyLost", ""))}, "1 rollout 40m, 1 fault 0m, 1 a 0m"},
 		"uncordoned with the damage": {
 			texts{logged(work(60, 50), failed, logEntry(30, 10, capacity.Fault, "DriverNotLoaded")), withRecord(recordEntry(55, 10, "DriverNotLoaded", ""))},
 			"1 rollout 50m, 1 driver 1.1.0 50m",
@@ -143,5 +148,35 @@ func TestPartsAndNodesThatFailMostOften(t *testing.T) {
 	}
 	if got := describeTallies(r.RepeatOffenders); got != "6 a 0m" {
 		t.Errorf("got %q, want 6 failures, because two faults began together, and one was silenced", got)
+	}
+}
+
+func TestFailedPartsCountAlthoughTheNodeStaysOpen(t *testing.T) {
+	type texts = []string
+	spare := func(from, to int, more string) string {
+		return recordEntry(from, to, "FanRedundancyLost", ", part: "+more)
+	}
+	for name, test := range map[string]struct {
+		record      texts
+		node, parts string
+	}{
+		"a replaced fan":        {texts{spare(300, 100, "FAN1")}, "1 a 0m", "1 FAN1"},
+		"a fan that waits":      {texts{spare(300, 0, "FAN1")}, "1 a 0m", "1 FAN1"},
+		"one fan after another": {texts{spare(300, 200, "FAN1"), spare(100, 50, "FAN2")}, "2 a 0m", "1 FAN2, 1 FAN1"},
+		"the same slot again":   {texts{spare(100, 50, fmt.Sprintf("FAN1, repeats: 2, firstStart: %q", minutesAgo(900)))}, "3 a 0m", "3 FAN1"},
+		"a false alarm":         {texts{spare(300, 100, "FAN1, endedBy: Silenced")}, "", ""},
+		"a disk of a mirror":    {texts{recordEntry(300, 100, "ArrayDegraded", ", part: md0")}, "1 a 0m", "1 md0"},
+		"a second fan fails later": {
+			texts{spare(300, 50, "FAN1"), recordEntry(100, 50, "FanFailed", ", part: FAN1"), recordEntry(100, 50, "FanFailed", ", part: FAN2")}, "2 a 0m", "1 FAN1, 1 FAN2",
+		},
+	} {
+		r := OfFleet(fleettest.Cluster(t, withRecord(test.record...)), time.Time{})
+		var parts []string
+		for _, p := range r.Parts {
+			parts = append(parts, fmt.Sprint(p.Count, " ", p.Name))
+		}
+		if node := describeTallies(r.FaultyNodes); node != test.node || strings.Join(parts, ", ") != test.parts || r.Total.OutOfServiceNodes > 0 {
+			t.Errorf("%s: got %q, %q and %d nodes out of service, want %q and %q", name, node, parts, r.Total.OutOfServiceNodes, test.node, test.parts)
+		}
 	}
 }

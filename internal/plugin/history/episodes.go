@@ -14,6 +14,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/decide/maintenance"
 	"github.com/fettle-dev/fettle/internal/decide/spread"
 	"github.com/fettle-dev/fettle/internal/plugin/fleet"
+	"github.com/fettle-dev/fettle/internal/reasons/builtin"
 )
 
 // episode is one fault, request, interruption by a rollout or external cordon.
@@ -49,6 +50,9 @@ type span struct{ from, to int64 }
 
 // isFalseAlarm reports whether a person has overruled a fault. Its time is lost, but the node has not failed.
 func (e *episode) isFalseAlarm() bool { return e.silenced && len(e.parts) == 0 }
+
+// class returns the class of a fault's reason.
+func (e *episode) class() fettlev1alpha1.FaultClass { return builtin.Reason(e.Reason).Class }
 
 func (e *episode) seconds() (sum int64) {
 	for _, s := range e.shares {
@@ -189,8 +193,8 @@ func countUnlisted(episodes []episode) []episode {
 	return episodes
 }
 
-// recordedEpisodes returns the faults in the agents' records that stop jobs. Repeats have no times, so they count only if all of them
-// began since from.
+// recordedEpisodes returns the faults in the agents' records that stop jobs or are failures of parts. Repeats have no times, so they
+// count only if all of them began since from.
 func recordedEpisodes(o *fleet.Objects, from time.Time) (all []episode) {
 	hosts := fleet.Index(o.Hosts)
 	for i := range o.Nodes {
@@ -202,7 +206,7 @@ func recordedEpisodes(o *fleet.Objects, from time.Time) (all []episode) {
 				e.repeats = int(f.Repeats)
 				e.first = fleet.TimeOf(f.FirstStart)
 			}
-			if f.Class.StopsJobs() {
+			if f.Class.StopsJobs() || isPartFailure(f.Class) {
 				e.parts = recordedPart(host, f, e.repeats)
 				e.silenced = f.EndedBy == fettlev1alpha1.FaultSilenced
 				all = append(all, e)

@@ -15,8 +15,8 @@ import (
 // HistoryParts are the parts that Retrospective and NodeHistory use.
 const HistoryParts = fleet.Nodes | fleet.Hosts | fleet.HostWorks | fleet.NodeWrights | fleet.Repairs | fleet.Rules | fleet.Leases
 
-// Retrospective summarizes the fleet from From to Until. It has the faults that stop jobs, those that took a node out of
-// service, and those for which a repair was requested.
+// Retrospective summarizes the fleet from From to Until. It has the faults that stop jobs, the failures of redundant parts, the faults
+// that took a node out of service, and those for which a repair was requested.
 type Retrospective struct {
 	From  time.Time `json:"from"`
 	Until time.Time `json:"until"`

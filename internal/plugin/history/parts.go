@@ -31,9 +31,14 @@ type faultyPart struct {
 	repeats int
 }
 
+// isPartFailure reports whether a class is that of failed hardware, including a redundant part that closes no node.
+func isPartFailure(class fettlev1alpha1.FaultClass) bool {
+	return class.OfHardware() || class == fettlev1alpha1.ClassNeedsVisit
+}
+
 // recordedPart returns the part of an entry in an agent's record, if it is hardware.
 func recordedPart(host *fettlev1alpha1.Host, f fettlev1alpha1.HostFault, repeats int) []faultyPart {
-	if f.Part == "" || !f.Class.OfHardware() || f.EndedBy == fettlev1alpha1.FaultSilenced {
+	if f.Part == "" || !isPartFailure(f.Class) || f.EndedBy == fettlev1alpha1.FaultSilenced {
 		return nil
 	}
 	p := faultyPart{repeats: repeats}
@@ -71,6 +76,9 @@ func (t *partFailures) add(e *episode, p *faultyPart) {
 	if e.began.After(t.until) || t.Nodes[len(t.Nodes)-1] != e.node {
 		t.Count++
 		t.until = e.began.Add(min(e.ended.Sub(e.began), spread.SameTime))
+	}
+	if e.class() == fettlev1alpha1.ClassNeedsVisit { // a failed fan gets a worse reason when a second one fails
+		t.until = Later(t.until, e.ended)
 	}
 	t.Nodes = append(t.Nodes, e.node)
 	t.Reasons = append(t.Reasons, e.Reason)

@@ -39,8 +39,9 @@ Without a node, it summarizes the fleet: GPU hours lost by day and cause, faults
 fail most often. The faults that a rollout causes count as "rollout".
 
 A node is out of service while it takes no new pods: it is cordoned, not Ready, or tainted for a problem. Each second
-counts once. A fault also counts, without any time, if it stops jobs or a repair was requested for it. Outages are
-kept for 31 days. If data of the period is missing, the output states what, and "complete" is false in JSON.`,
+counts once. A fault also counts, without any time, if it stops jobs, if a redundant part such as a fan has failed, or
+if a repair was requested for it. Outages are kept for 31 days. If data of the period is missing, the output states
+what, and "complete" is false in JSON.`,
 		Example: `  kubectl fettle history gpu-17
   kubectl fettle history --since 7d
   kubectl fettle history --since 2026-03-01 -o json`,
