@@ -55,7 +55,7 @@ func (v *view) switchOff() (_ metav1.ConditionStatus, reason, message string) {
 	case v.stoppedBy(planner.OtherController, planner.ControlPlaneBusy):
 		return metav1.ConditionFalse, string(v.Stop.Reason), unsafe + v.Stop.Message()
 	}
-	return metav1.ConditionTrue, NoPodsRemain, safe + "no pods remain besides those of DaemonSets, the kubelet and Fettle"
+	return metav1.ConditionTrue, NoPodsRemain, SafeMessage
 }
 
 // setSafeToSwitchOff sets the condition during a quarantine or a hold, with the rule that keeps its pods, and removes it afterwards.
@@ -101,10 +101,13 @@ func DescribeQuarantine(m *fettlev1alpha1.Maintenance) string {
 
 // The message of the condition SafeToSwitchOff starts with one of these.
 const (
-	safe    = "safe to switch off: "
+	safe    = "yes, safe to switch off: "
 	unsafe  = "not safe to switch off: "
 	unknown = "it is unknown whether the node is safe to switch off: "
 )
+
+// SafeMessage is the message of the condition SafeToSwitchOff while that is True.
+const SafeMessage = safe + "only pods of DaemonSets, the kubelet and Fettle remain"
 
 const otherWork = "a rollout or another Maintenance works on the node"
 

@@ -35,6 +35,9 @@ func (s Safety) Word() string {
 
 // safetyOf returns what the controller reports for a quarantine or a hold.
 func safetyOf(m *fettlev1alpha1.Maintenance) Safety {
+	if maintenance.IsSafeToSwitchOff(m) { // the message of an earlier controller reads as a no
+		return Safety{metav1.ConditionTrue, maintenance.SafeMessage}
+	}
 	if c := apimeta.FindStatusCondition(m.Status.Conditions, fettlev1alpha1.MaintenanceSafeToSwitchOff); c != nil {
 		return Safety{c.Status, c.Message}
 	}

@@ -11,6 +11,7 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 
+	"github.com/fettle-dev/fettle/internal/decide/maintenance"
 	"github.com/fettle-dev/fettle/internal/plugin/fleet"
 	"github.com/fettle-dev/fettle/internal/plugin/fleet/fleettest"
 	"github.com/fettle-dev/fettle/test/must"
@@ -27,7 +28,7 @@ func TestSafeToSwitchOffNeedsAnActiveController(t *testing.T) {
 		err        error
 		word, text string
 	}{
-		"an active leader":                {`{}`, nil, "yes", "no pod remains"},
+		"an active leader":                {`{}`, nil, "yes", "yes, safe to switch off"},
 		"no leader election":              {`leader: null`, nil, "yes", ""},
 		"no leader election any more":     {`leader: {spec: {renewTime: "2026-01-01T11:00:00.000000Z"}}`, nil, "yes", ""},
 		"a user whose clock is ahead":     {`{now: "2026-01-01T13:00:00Z", leasesRead: "2026-01-01T12:00:00Z"}`, nil, "yes", ""},
@@ -72,5 +73,13 @@ func TestServerClockFollowsTheResponses(t *testing.T) {
 	must.NoError(t, response.Body.Close())
 	if got := clock.Now().UTC().Format(time.DateOnly); got != "2001-01-01" {
 		t.Errorf("got the day %s", got)
+	}
+}
+
+// The fixture has the message that earlier controllers have stored, which reads as a no.
+func TestSafeNodeHasAMessageThatStartsWithYes(t *testing.T) {
+	message := fleettest.Cluster(t, fleettest.InQuarantine(fleettest.Emptied)...).Summarize()[0].SafeToSwitchOff.Message
+	if detail := maintenance.SwitchOffCause(message); !strings.HasPrefix(message, "yes") || strings.HasPrefix(detail, "no") {
+		t.Errorf("got the message %q with the detail %q", message, detail)
 	}
 }

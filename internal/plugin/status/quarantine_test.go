@@ -12,7 +12,7 @@ func TestStatusShowsTheFaultOfEachQuarantine(t *testing.T) {
 	const sameFault = `maintenances: [{}, {status: {trigger: {check: gpu, reason: GPULost}}}]`
 	const byUsers = `maintenances: [{spec: {repair: null}, status: {trigger: null}}, {spec: {repair: null, reason: smoke}, status: {trigger: null}}]`
 	for name, test := range map[string]struct{ changes, want texts }{
-		"two faults":      {texts{fleettest.SecondOnB}, texts{"node b,reason:FanFailed", "ns/job remains", "ticket b", "node a,reason:GPULost", "no pod remains", "ticket a"}},
+		"two faults":      {texts{fleettest.SecondOnB}, texts{"node b,reason:FanFailed", "ns/job remains", "ticket b", "node a,reason:GPULost", "safe to switch off: only", "ticket a"}},
 		"one fault":       {texts{fleettest.SecondOnB, sameFault}, texts{"2 nodes,reason:GPULost", "1 of 2", "fettle ticket}"}},
 		"two on one node": {nil, texts{"GPULost; also bmc reports FanFailed", "ns/job remains"}},
 		"two requests":    {texts{fleettest.SecondOnB, byUsers}, texts{"node a", "firmware", "node b", "smoke"}},

@@ -139,7 +139,7 @@ func (s *simulation) quarantineGPU(i int) {
 	m.Status.Reason = ""
 	m.Status.Conditions = []metav1.Condition{{
 		Type: fettlev1alpha1.MaintenanceSafeToSwitchOff, Status: metav1.ConditionTrue,
-		Message: "safe to switch off: no pods remain besides those of DaemonSets, the kubelet and Fettle",
+		Message: maintenance.SafeMessage,
 	}}
 	s.setCondition(i, corev1.NodeCondition{Type: fettlev1alpha1.ConditionGPUHardwareHealthy, Status: corev1.ConditionFalse, Reason: remapFailed.Reason})
 	s.setCondition(i, corev1.NodeCondition{Type: fettlev1alpha1.ConditionQuarantined, Status: corev1.ConditionTrue, Reason: "Quarantined", LastTransitionTime: *m.Status.EndTime})

@@ -73,7 +73,7 @@ var nodeKinds = []struct {
 	want   []string
 }{
 	{"quarantined", (*simulation).quarantineGPU, []string{
-		"RowRemapFailed", "H100", "slot 5", gpuSerial(0), "technician", "safe to switch off", "replace the GPU", "fettle ticket", "fettle release",
+		"RowRemapFailed", "H100", "slot 5", gpuSerial(0), "technician", "yes, safe to switch off", "replace the GPU", "fettle ticket", "fettle release",
 	}},
 	{"waits for its job", (*simulation).awaitJob, []string{"InfiniBandPortLost", "ConnectX-7", "pretrain-70b-worker-12", "check the port's cable", "get pods"}},
 	{"many long faults", (*simulation).failVerbosely, []string{"RowRemapFailed", gpuSerial(2), "GPULost", "replace the GPU", "fettle ticket", "--context=simulated"}},

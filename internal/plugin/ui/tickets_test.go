@@ -40,7 +40,7 @@ func TestTechnicianFindsTheFaultyPart(t *testing.T) {
 	p.Press("/", gpuSerial(0))
 	p.AwaitCount("#tickets tbody tr", 1)
 	p.Press(kb.Enter, kb.Enter)
-	p.AwaitText("#sheet", "gpu-0000", "Safe to switch off", "replace the GPU", "SYS00000", "GPULost", "kubectl fettle release gpu-0000")
+	p.AwaitText("#sheet", "gpu-0000", "Yes, safe to switch off", "replace the GPU", "SYS00000", "GPULost", "kubectl fettle release gpu-0000")
 	equal(t, "slots", p.Count(".slot"), 16)
 	equal(t, "the faulty slot", p.Text(".slot.faulty > *"), "Slot 5\n"+gpuAddress+"\n"+gpuSerial(0)+"\nFaulty")
 
@@ -113,7 +113,7 @@ func TestTicketPrintsOnOnePage(t *testing.T) {
 func TestPrintWarnsIfItIsOutOfDate(t *testing.T) {
 	web := serve(t, threeWeeks(1))
 	p := browser.Open(t, web.link()+"&view=tickets&node=gpu-0000")
-	p.AwaitText("#sheet", "Safe to switch off")
+	p.AwaitText("#sheet", "Yes, safe to switch off")
 	warns := func() bool {
 		return browser.Eval[bool](p, `dispatchEvent(new Event('beforeprint')), sheet.innerText.includes('out of date')`)
 	}

@@ -15,7 +15,7 @@ func TestWhyAQuarantineLasts(t *testing.T) {
 	const failedRelease = `maintenances: [{spec: {released: true}, status: {failedReleases: 1, changedParts: [{kind: GPU, old: OTHER, new: NEW}],
   recheck: {endTime: "2026-01-01T11:59:00Z", result: NotVerified, message: still lost}}}]`
 	for name, test := range map[string]struct{ changes, want texts }{
-		"failed reboot":   {nil, texts{"Quarantined (GPULost", "it is gone", "no pod remains", "search dmesg", "ticket a", "release a --wait", "!power-cycle"}},
+		"failed reboot":   {nil, texts{"Quarantined (GPULost", "it is gone", "safe to switch off: only", "search dmesg", "ticket a", "release a --wait", "!power-cycle"}},
 		"relapse":         {texts{`maintenances: [{spec: {repair: {firstStep: 1}}, status: {reason: Relapse, attempts: []}}]`}, texts{"ticket a", "!power-cycle"}},
 		"no reboot yet":   {texts{fleettest.DrainTimedOut}, texts{"reboot: not started (TimedOut)", "power-cycle", "get pods", "!release a"}},
 		"failed release":  {texts{failedRelease}, texts{"from OTHER to NEW", "(GPU-THEN) has not changed", "still lost", "ticket a"}},

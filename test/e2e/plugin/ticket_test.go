@@ -36,7 +36,7 @@ func TestTicketAndVerifiedRelease(t *testing.T) {
 	t.Cleanup(func() { _, _ = c.Kubectl(context.Background(), "delete", "repairpolicy", pool) })
 	c.apply(t, `{apiVersion: fettle.dev/v1alpha1, kind: RepairPolicy, metadata: {name: technician}, spec: {nodeSelector: {matchLabels: {pool: technician}},
   mode: Automatic, rules: [{name: gpu, when: [{reasons: [GPULost]}], steps: [{reboot: {}}]}], verify: {soak: 0s, timeout: 10s}}}`)
-	c.awaitOutput(t, []string{"ticket", node}, broken.Serial, "no pods remain", "Quarantined", "Xid 79", "reboot at", "kubectl fettle release "+node)
+	c.awaitOutput(t, []string{"ticket", node}, broken.Serial, "only pods of DaemonSets", "Quarantined", "Xid 79", "reboot at", "kubectl fettle release "+node)
 	inOrder(t, c.awaitOutput(t, []string{"ticket"}, " yes ").Stdout, node, "technician", "yes", "GPULost", broken.Serial)
 	inOrder(t, c.awaitOutput(t, []string{"repairs", "list"}, " yes ").Stdout, "SAFE TO SWITCH OFF", node, "yes", "GPULost", "kubectl fettle ticket")
 	expectCode(t, c.run(t, "release", node), 1, "still has a fault: gpu-devices reports GPULost. Continue?")

@@ -130,7 +130,7 @@ const (
 	WithTrigger  = `maintenances: [{spec: {repair: {when: [{reasons: [GPULost]}]}}, status: {trigger: {check: gpu, reason: GPULost, subjects: ["0000:10:00.0"]}}}]`
 	WithEvidence = `maintenances: [{status: {evidence: {time: "2026-01-01T11:50:00Z", providerID: "cloud://then", system: {serial: HOST-THEN},
   faults: [{check: gpu, reason: GPULost, message: it is gone, kernelLog: [saved line]}], faultyParts: [{kind: GPU, address: "0000:10:00.0", serial: GPU-THEN}]}}}]`
-	Emptied       = `maintenances: [{status: {conditions: [{type: SafeToSwitchOff, status: "True", message: no pod remains}]}}]`
+	Emptied       = `maintenances: [{status: {conditions: [{type: SafeToSwitchOff, status: "True", message: "safe to switch off: no pods remain"}]}}]`
 	LostItsNode   = `maintenances: [{status: {releaseTime: "2026-01-01T11:59:00Z", releaseReason: NodeDeleted}}]`
 	UserReleased  = `maintenances: [{status: {releaseTime: "2026-01-01T11:59:00Z", releaseReason: Released}}]`
 	NoNode        = `{nodes: [], hosts: []}`

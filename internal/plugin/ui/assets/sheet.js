@@ -19,7 +19,7 @@ export function drawSheet(t, view, overview) {
 
 const section = (title, ...content) => h('section', { 'data-key': title }, h('h3', {}, words(title)), content);
 
-const safetyTitles = { yes: 'Safe to switch off', no: 'Not safe to switch off' };
+const safetyTitles = { yes: 'Yes, safe to switch off', no: 'Not safe to switch off' };
 
 function heading(t, overview) {
   const safe = safeNow(t.safe);
