@@ -8,8 +8,10 @@ const maxSilence = 12000;
 
 const streams = new Set();
 
-// lastFailure passes to a new stream, which is no more current than the one that it replaces.
+// These pass to a new stream, which is no more current than the one that it replaces. lastCurrent is the latest time since which every
+// stream has had a line.
 let lastFailure = 'connecting';
+let lastCurrent = 0;
 
 // health emits 'change' when the result of failure has changed.
 export const health = new EventTarget();
@@ -31,13 +33,23 @@ function interrupt(stream, cause) {
 }
 
 // This compares dates, because timers stand still while the computer sleeps.
-function interruptSilent() {
+const isOverdue = (time) => Date.now() - time > maxSilence;
+
+// A request has a time limit of its own, so that its first line can still arrive after the page has become out of date.
+function checkSilence() {
   for (const stream of streams) {
-    if (stream.request && Date.now() - stream.heard > maxSilence) interrupt(stream, 'disconnected');
+    if (stream.request && isOverdue(stream.activeAt)) interrupt(stream, 'disconnected');
+    else if (!stream.failure && isOverdue(stream.currentAt)) setFailure(stream, 'disconnected');
   }
 }
-setInterval(interruptSilent, 500);
-addEventListener('beforeprint', interruptSilent);
+setInterval(checkSilence, 500);
+addEventListener('beforeprint', checkSilence);
+
+function markCurrent(stream) {
+  stream.currentAt = Date.now();
+  lastCurrent = Math.min(...streams.values().map((one) => one.currentAt));
+  setFailure(stream, '');
+}
 
 // A hidden tab has no connections, because a browser allows only six to one server.
 document.addEventListener('visibilitychange', () => {
@@ -51,7 +63,7 @@ const nextAttempt = () => new Promise((resolve) => {
 
 // follow calls onMessage for each value. It reconnects until the returned function is called.
 export function follow(path, token, onMessage) {
-  const stream = { failure: lastFailure, request: null, heard: 0 };
+  const stream = { failure: lastFailure, currentAt: lastCurrent, request: null, activeAt: 0 };
   streams.add(stream);
   (async () => {
     while (streams.has(stream)) {
@@ -73,18 +85,18 @@ export function follow(path, token, onMessage) {
 
 async function read(stream, path, token, onMessage) {
   const { signal } = stream.request;
-  stream.heard = Date.now();
+  stream.activeAt = Date.now();
   const response = await fetch(path, { headers: { Authorization: `Bearer ${token}` }, signal });
   if (!response.ok) return response.status === 401 ? 'unauthorized' : 'disconnected';
   const reader = response.body.pipeThrough(new TextDecoderStream()).getReader();
   for (let rest = ''; ;) {
     const { value, done } = await reader.read();
     if (done || signal.aborted) return 'disconnected';
-    stream.heard = Date.now();
+    stream.activeAt = Date.now();
     const lines = (rest + value).split('\n');
     rest = lines.pop();
     for (const line of lines.filter(Boolean)) deliver(onMessage, line);
-    if (lines.length > 0) setFailure(stream, '');
+    if (lines.length > 0) markCurrent(stream);
   }
 }
 
