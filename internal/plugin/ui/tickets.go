@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/decide/maintenance"
 	"github.com/fettle-dev/fettle/internal/decide/parts"
 	"github.com/fettle-dev/fettle/internal/plugin/fleet"
@@ -34,6 +35,8 @@ type ticketRow struct {
 	Faults []string `json:"faults"`
 	Parts  string   `json:"parts,omitempty"`
 	Action string   `json:"action"`
+	// Keywords are for the filter. They cover all nodes of the ticket, and what the row leaves out.
+	Keywords []string `json:"keywords,omitempty"`
 }
 
 func (s *snapshot) listTickets() ticketList {
@@ -41,6 +44,7 @@ func (s *snapshot) listTickets() ticketList {
 	all := tickets.List(s.objects, s.hints).Tickets
 	for i := range all {
 		row := rowOf(&all[i])
+		row.Keywords = s.keywords(&all[i])
 		if r := all[i].Rack; r != nil {
 			row.Rack = r.Name
 			row.Safe = r.CountSafe()
@@ -75,7 +79,12 @@ func (s *snapshot) ticketsWithPlaces(groupBy string) ticketList {
 	_, places := s.places(groupBy)
 	rows := slices.Clone(s.tickets().Tickets)
 	for i := range rows {
-		rows[i].Place = places[rows[i].Node]
+		row := &rows[i]
+		row.Place = places[row.Node]
+		row.Keywords = slices.Clone(row.Keywords)
+		for _, other := range row.Others {
+			row.Keywords = append(row.Keywords, places[other])
+		}
 	}
 	return ticketList{Tickets: rows}
 }
@@ -224,8 +233,7 @@ func (view *sheet) addSlots(o *fleet.Objects, t *tickets.Ticket) {
 func taskOf(t *tickets.Task) task {
 	view := task{Action: t.Action, Reason: t.Reason, Diagnosis: t.Diagnosis}
 	for _, p := range t.Parts {
-		view.Parts = append(view.Parts, fleet.Fact{Label: parts.Place(p), Text: text.Join(", ",
-			text.Prefixed("serial ", p.Serial), p.Model, text.Prefixed("part number ", p.PartNumber), p.UUID)})
+		view.Parts = append(view.Parts, fleet.Fact{Label: parts.Place(p), Text: identify(p)})
 	}
 	for _, subject := range t.Subjects {
 		named := tickets.PartsNamed(t.Parts, subject)
@@ -234,6 +242,11 @@ func taskOf(t *tickets.Task) task {
 		}
 	}
 	return view
+}
+
+// identify returns what a technician needs to recognize and to order a part.
+func identify(p fettlev1alpha1.Part) string {
+	return text.Join(", ", text.Prefixed("serial ", p.Serial), p.Model, text.Prefixed("part number ", p.PartNumber), p.UUID)
 }
 
 func faultOf(in *tickets.Incident) sheetFault {

@@ -176,3 +176,42 @@ func TestTicketsShowTheGroupOfTheMap(t *testing.T) {
 		equal(t, "the row with --group-by "+groupBy, view.ticketsWithPlaces(groupBy).Tickets[0].Place, want.row)
 	}
 }
+
+func TestFilterFindsAllThatIdentifiesATicket(t *testing.T) {
+	s := failedRack()
+	last := len(s.Nodes) - 1
+	s.Nodes[last].Labels[corev1.LabelTopologyZone] = "zone-last"
+	alone := gpuFleet(60, nodeName)
+	alone.recordFor(oneDay)
+	alone.loseGPU(59, 2*time.Hour, time.Hour)
+	alone.Hosts[59].Status.Faults[0].Serial = "REPLACED"
+	alone.Maintenances = nil
+	cards := portLost
+	cards.Subjects = []string{"mlx5_1", "mlx5_2", "mlx5_6"}
+	alone.awaitTechnician(59, cards, time.Hour)
+	s.Nodes = append(s.Nodes, alone.Nodes[59])
+	s.Hosts = append(s.Hosts, alone.Hosts[59])
+	s.Maintenances = append(s.Maintenances, alone.Maintenances...)
+	s.groupBy = corev1.LabelTopologyZone
+
+	p := browser.Open(t, serve(t, s).link()+"&view=tickets")
+	p.AwaitCount("#tickets tbody tr", 2)
+	rack, node := cloudName(0), nodeName(59)
+	for _, test := range []struct{ name, filter, want string }{
+		{"a part that the row leaves out", "mlx5_6", node},
+		{"its serial number", "mt2406x00059", node},
+		{"its slot", "mlx5_6 slot 10", node},
+		{"the serial number of a sound part", gpuSerial(59), node},
+		{"that of an earlier fault", "REPLACED", node},
+		{"that of the server", "SYS00059", node},
+		{"a rack that does not group the map", "rack rack-03", node},
+		{"the name of a part that is sound on the other node", "mlx5_4", rack},
+		{"a serial number of any node of a rack", fmt.Sprintf("MT2404X%05d", last), rack},
+		{"the name of any node of a rack", cloudName(last), rack},
+		{"the group of any node of a rack", "zone-last", rack},
+		{"a part that is sound everywhere", "mlx5_7", ""},
+	} {
+		browser.Eval[bool](p, fmt.Sprintf(`((box) => (box.value = %q, box.dispatchEvent(new Event('input', { bubbles: true }))))(document.getElementById('find'))`, test.filter))
+		equal(t, "tickets found by "+test.name, p.Text("#tickets a"), test.want)
+	}
+}

@@ -17,7 +17,7 @@ export const safety = (word, text = word) => state(safetyMarks[word] ?? 'Unknown
 
 export const ticketLink = (node) => link({ view: 'tickets', node }, words(node));
 
-const searchText = (t) => [t.node, t.rack, t.place, t.others, t.faults, t.parts, t.waitsFor, t.action].flat().join(' ').toLowerCase();
+const searchText = (t) => [t.keywords, t.place, t.faults, t.parts, t.waitsFor, t.action].flat().join(' ').toLowerCase();
 
 export function drawTickets({ tickets }, view) {
   const wanted = view.text.toLowerCase().split(/\s+/).filter(Boolean);
@@ -29,7 +29,7 @@ export function drawTickets({ tickets }, view) {
       h('h2', {}, 'Tickets'),
       h('span', { class: 'muted grow', role: 'status' }, found.length < tickets.length ? `${count(found.length)} of ${count(tickets.length)}`
         : tickets.length > 0 && `${count(tickets.length)}, oldest first. Safe to switch off and repair now: ${count(ready)}.`),
-      h('input', { id: 'find', type: 'search', value: view.text, placeholder: 'Filter by node, fault or part', 'aria-label': 'Filter by node, fault or part', autocomplete: 'off', spellcheck: 'false' })),
+      h('input', { id: 'find', type: 'search', value: view.text, placeholder: 'Filter by node, rack, fault, part or serial', 'aria-label': 'Filter by node, rack, fault, part or serial', autocomplete: 'off', spellcheck: 'false' })),
     found.length === 0 ? h('p', { class: 'empty' }, tickets.length ? 'No ticket matches the filter.' : 'No node has a ticket.')
       : table('tickets', ['Node', 'Waiting', 'Fault and part', 'Action', 'Waits for', 'Safe to switch off'], found.slice(0, limit).map(row)),
     found.length > limit && h('p', { class: 'more' },
