@@ -2,10 +2,12 @@ package fleet
 
 import (
 	"cmp"
+	"slices"
 	"strings"
 	"time"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/decide/maintenance"
 )
 
 // Steps returns the actions that a Maintenance tries, in order.
@@ -68,4 +70,13 @@ func (m *Maintenance) StepStarted() time.Time {
 		return m.Started
 	}
 	return m.Attempts[len(m.Attempts)-1].StartTime.Time
+}
+
+// IsPlanned reports whether a Maintenance is still to come: it waits for its node, or drains it and has a date for its jobs.
+func IsPlanned(m *fettlev1alpha1.Maintenance) bool {
+	hasBegun := slices.ContainsFunc(m.Status.Attempts, func(a fettlev1alpha1.Attempt) bool { return AttemptStarted(&a) })
+	if hasBegun || m.Finished() || maintenance.IsCancelled(m) {
+		return false
+	}
+	return !m.Active() || m.Spec.EvictAfter != nil
 }

@@ -124,7 +124,7 @@ const lowContrast = `(() => {
 	const behind = (e) => (getComputedStyle(e).backgroundColor === 'rgba(0, 0, 0, 0)' ? behind(e.parentElement) : getComputedStyle(e).backgroundColor);
 	const texts = [...document.body.querySelectorAll('*')].filter((e) => e.checkVisibility() && [...e.childNodes].some((n) => n.data?.trim()));
 	return [
-		...[...document.querySelectorAll('.mark:not(.Healthy, .silenced)')].filter((e) => ratio(getComputedStyle(e, '::after').backgroundColor, behind(e)) < 3).map((e) => e.className),
+		...[...document.querySelectorAll('.mark:not(.Healthy, .silenced, .planned)')].filter((e) => ratio(getComputedStyle(e, '::after').backgroundColor, behind(e)) < 3).map((e) => e.className),
 		...texts.filter((e) => ratio(getComputedStyle(e).color, behind(e)) < 4.5).map((e) => e.textContent),
 	];
 })()`
@@ -173,6 +173,7 @@ func TestTextFromTheClusterStaysText(t *testing.T) {
 	nw.Status.Conditions = []metav1.Condition{{Type: "DrainBlocked", Status: metav1.ConditionTrue, Reason: hostile, Message: hostile}}
 	s.HostWorks[0].Status.Work[0].Reason, s.HostWorks[0].Status.Work[0].Packages[0].Name = hostile, hostile
 	s.repair(0, fettlev1alpha1.MaintenanceWaiting).Spec.Reason = hostile
+	s.repair(2, fettlev1alpha1.MaintenanceWorking).Spec.Reason = hostile
 	s.Policy.Spec.Pause = &fettlev1alpha1.FleetPause{Reason: hostile}
 	s.Hosts[0].Status.GPUTest = &fettlev1alpha1.HostGPUTest{Last: &fettlev1alpha1.GPUTestResult{Result: fettlev1alpha1.GPUNotTested, Time: ago(time.Hour), Message: hostile}}
 	web := serve(t, s)
@@ -194,13 +195,15 @@ func TestTextFromTheClusterStaysText(t *testing.T) {
 	}
 	intact("#notices", "#figures", "#map .title", "#attention", "#repairs", "#rollouts")
 	p.Do(chromedp.Click("[data-name=gpu-0000]"))
-	intact("#readout", ".summary", ".finding", "[data-key=Why]", "[data-key=Checks]", "[data-key=Timeline]", "[data-key=Conditions]")
+	intact("#readout", ".summary", ".finding", "[data-key='What happens next']", "[data-key=Why]", "[data-key=Checks]", "[data-key=Timeline]", "[data-key=Conditions]")
 	p.AwaitText("[data-key='What is wrong']", "GPU test", "NotTested at")
 
 	s.quarantineGPU(1)
-	s.Maintenances[1].Status.Evidence.FaultyParts[0].Serial = hostile
+	s.Maintenances[2].Status.Evidence.FaultyParts[0].Serial = hostile
 	web.show(s)
-	for fragment, selector := range map[string]string{"view=tickets": "#tickets", "view=tickets&node=gpu-0001": "#sheet", "view=history": "#top-parts"} {
+	for fragment, selector := range map[string]string{
+		"view=planned": "#planned", "view=tickets": "#tickets", "view=tickets&node=gpu-0001": "#sheet", "view=history": "#top-parts",
+	} {
 		visit(p, fragment, selector)
 		intact(selector)
 	}
@@ -216,7 +219,7 @@ func TestPageShowsRepairs(t *testing.T) {
 	s.repair(0, fettlev1alpha1.MaintenanceWorking)
 	s.repair(1, fettlev1alpha1.MaintenanceQuarantined)
 	for i := range maxMaintenances {
-		s.repair(2+i, fettlev1alpha1.MaintenanceWaiting)
+		s.repair(2+i, fettlev1alpha1.MaintenanceWaiting).Status.CloseTime = new(ago(time.Minute))
 	}
 	s.RepairPolicies[0].Status.Conditions = append(s.RepairPolicies[0].Status.Conditions,
 		metav1.Condition{Type: fettlev1alpha1.RepairPolicyRuleHalted, Status: metav1.ConditionTrue, Message: "rule link has harmed 3 nodes"})
@@ -227,7 +230,7 @@ func TestPageShowsRepairs(t *testing.T) {
 	}}}
 	web.show(s)
 	p.AwaitText("#silences", "FanFailed on FAN3", "gpu-0001", "by on-call: <b>unused</b>", "silence end")
-	p.AwaitText("#repairs", "gpu-nodes", "has harmed 3 nodes", "repairs resume gpu-nodes", "Quarantined (StepsFailed)", "safe to switch off", "Waiting (Approval)", "and 2 more", "fettle ticket", "the freeze audit")
+	p.AwaitText("#repairs", "gpu-nodes", "has harmed 3 nodes", "repairs resume gpu-nodes", "Quarantined (StepsFailed)", "safe to switch off", "Waiting (Approval)", "and 2 more", "Planned work: 10", "fettle ticket", "the freeze audit")
 	p.AwaitText("#attention", "10 Maintenances", "StepsFailed")
 	p.AwaitCount("[data-name=gpu-0000].Maintenance, [data-name=gpu-0001].Quarantined", 2)
 	p.Do(chromedp.Click("#repairs [data-node=gpu-0001]"))

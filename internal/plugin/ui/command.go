@@ -33,8 +33,8 @@ func Command(s *session.Session) *cobra.Command {
 		Long: `Serve a live view of the fleet to your browser.
 
 The page shows the nodes as a heat map, the rollouts with their batches, and the checks and timeline of a node. It
-also has the tickets to print, and the history of lost GPU hours. It changes nothing, shows each action as a command to
-copy, and omits what you may not read.
+also has the planned work, the tickets to print, and the history of lost GPU hours. It changes nothing, shows each action
+as a command to copy, and omits what you may not read.
 
 The command listens on 127.0.0.1 and reads the cluster with your credentials until you press Ctrl-C. The link that it
 prints contains a secret. Without that, other users of this machine cannot read the cluster through the page.`,

@@ -38,6 +38,10 @@ type details struct {
 	Limited bool `json:"limited,omitempty"`
 	Links   bool `json:"links,omitempty"`
 
+	// Planned has the earliest first. PlannedIsNext is false while other work has the node.
+	Planned       []plannedWork `json:"planned,omitempty"`
+	PlannedIsNext bool          `json:"plannedIsNext,omitempty"`
+
 	Brief             why.Brief                  `json:"brief"`
 	FailingConditions []corev1.NodeConditionType `json:"failingConditions,omitempty"`
 }
@@ -67,11 +71,13 @@ func (s *snapshot) details(name string, own nodeObjects) details {
 	host := find(o.Hosts, func(h *fettlev1alpha1.Host) bool { return h.Name == name && h.Spec.NodeUID == node.UID })
 	work := find(o.HostWorks, func(w *fettlev1alpha1.HostWork) bool { return w.Name == name && w.Spec.NodeUID == node.UID })
 	summary := o.SummarizeNode(node, host)
+	planned := s.plannedByNode()[name]
 	return details{
 		Name: name, Node: &summary, Explanation: explanation, Health: host.Status.Health, Conditions: node.Status.Conditions,
 		Timeline: timeline(node, host, work, o.HistoryOf(name), own.events), EventsError: own.eventsError,
 		Brief: why.BriefOf(&o, &summary, &explanation), FailingConditions: why.FailingConditions(&o, node),
 		Silenced: silencedOn(&summary), Limited: s.omitted.hidesCauses(), Links: !s.omitted.has(topicRepairs),
+		Planned: planned, PlannedIsNext: isNext(planned, &summary),
 	}
 }
 

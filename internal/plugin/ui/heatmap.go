@@ -22,15 +22,21 @@ type cell struct {
 	NoPods  bool          `json:"noPods,omitempty"`
 	// Silenced names the open faults that a silence hides.
 	Silenced string `json:"silenced,omitempty"`
+	// Planned names the kinds of the node's planned work.
+	Planned string `json:"planned,omitempty"`
 }
 
 // diffCells returns the cells of the nodes by name, and how they differ from the earlier ones.
 func (s *snapshot) diffCells(before map[string]cell, label string) (after map[string]cell, changed []cell, removed []string) {
 	nodes := s.nodes()
+	planned := s.plannedByNode()
 	after = make(map[string]cell, len(nodes))
 	for i := range nodes {
 		n := &nodes[i]
-		c := cell{Name: n.Name, Group: s.groupOf(n, label), Verdict: n.Verdict, Reason: n.Reason, NoPods: !n.TakesPods, Silenced: silencedOn(n)}
+		c := cell{
+			Name: n.Name, Group: s.groupOf(n, label), Verdict: n.Verdict, Reason: n.Reason, NoPods: !n.TakesPods,
+			Silenced: silencedOn(n), Planned: kindsOf(planned[n.Name]),
+		}
 		if after[c.Name] = c; before[c.Name] != c {
 			changed = append(changed, c)
 		}

@@ -75,7 +75,7 @@ var nodeKinds = []struct {
 	{"quarantined", (*simulation).quarantineGPU, []string{
 		"RowRemapFailed", "H100", "slot 5", gpuSerial(0), "technician", "yes, safe to switch off", "replace the GPU", "fettle ticket", "fettle release",
 	}},
-	{"waits for its job", (*simulation).awaitJob, []string{"InfiniBandPortLost", "ConnectX-7", "pretrain-70b-worker-12", "check the port's cable", "get pods"}},
+	{"waits for its job", (*simulation).awaitJob, []string{"reboot", "pretrain-70b-worker-12", "InfiniBandPortLost", "ConnectX-7", "check the port's cable", "get pods"}},
 	{"many long faults", (*simulation).failVerbosely, []string{"RowRemapFailed", gpuSerial(2), "GPULost", "replace the GPU", "fettle ticket", "--context=simulated"}},
 	{"under repair", (*simulation).rebootForGPU, []string{"GPULost", gpuSerial(3), "reboot: in progress", "Nothing yet", "fettle wait"}},
 	{"failed rollout", (*simulation).failRollout, []string{"WorkFailed", "exited with status 100", "fettle logs", "fettle rollback"}},
@@ -182,8 +182,12 @@ func TestPanelsBelowTheProblemsAreOneClickAway(t *testing.T) {
 }
 
 func TestPagesAreLegible(t *testing.T) {
-	p := openFleet(t, threeWeeks(4))
+	s := threeWeeks(4)
+	s.planHold(2)
+	s.planReboot(3)
+	p := openFleet(t, s)
 	for fragment, selector := range map[string]string{
+		"view=planned": "#planned",
 		"view=tickets": "#tickets", "view=tickets&node=gpu-0000": "#sheet", "view=history": "#days", "view=history&node=gpu-0000": "#timeline",
 	} {
 		visit(p, fragment, selector)
@@ -236,7 +240,7 @@ func TestLongNamesFitSmallWindows(t *testing.T) {
 	node := "node=" + longName(0)
 	for fragment, selector := range map[string]string{
 		node: "#node .summary", "text=": "#panels:not([hidden])", "view=tickets": "#tickets", "view=tickets&" + node: "#sheet",
-		"view=history&table=days": "#day-table", "view=history&" + node: "#timeline",
+		"view=planned": "#planned", "view=history&table=days": "#day-table", "view=history&" + node: "#timeline",
 	} {
 		visit(p, fragment, selector)
 		equal(t, "cut off in "+fragment, browser.Eval[[]string](p, cutOff), []string{})

@@ -26,6 +26,7 @@ type snapshot struct {
 	nodes    func() []fleet.Node
 	overview func() overview
 	tickets  func() ticketList
+	planned  func() []plannedWork
 	// expires is when the snapshot may no longer pass for current. It is zero for one that is marked as out of date.
 	expires time.Time
 	// readable is true for each of the kinds that could be read.
@@ -36,6 +37,7 @@ type snapshot struct {
 func newSnapshot(o *fleet.Objects, hints fleet.Hints, stale string, omitted ...topic) *snapshot {
 	s := &snapshot{objects: o, hints: hints, omitted: omitted, nodes: sync.OnceValue(o.Summarize)}
 	s.tickets = sync.OnceValue(s.listTickets)
+	s.planned = sync.OnceValue(s.listPlanned)
 	s.overview = sync.OnceValue(func() overview { return s.summarize(stale) })
 	return s
 }
@@ -52,7 +54,7 @@ func (s *snapshot) summarize(stale string) overview {
 	status := status.Of(o, s.hints)
 	view := overview{
 		Stale: stale, Pause: status.Pause, Group: defaultGroup(o), Labels: groupingLabels(o.Nodes), Repairs: s.repairs(&status),
-		Omitted: s.omitted, Limited: s.omitted.hidesCauses(), Tickets: tickets.Count(o),
+		Omitted: s.omitted, Limited: s.omitted.hidesCauses(), Tickets: tickets.Count(o), Planned: len(s.planned()),
 	}
 	view.Figures = s.figures(&status, view.Tickets)
 	if !o.NodesUnread {
@@ -84,6 +86,7 @@ type overview struct {
 	Limited       bool        `json:"limited,omitempty"`
 	OldestTickets []ticketRow `json:"oldestTickets,omitempty"`
 	Tickets       int         `json:"tickets"`
+	Planned       int         `json:"planned"`
 	// Group is the label that groups the cells. Labels are the choices.
 	Group        string           `json:"group"`
 	Labels       []string         `json:"labels"`

@@ -50,6 +50,7 @@ func (s *server) handler() http.Handler {
 	routes.HandleFunc("/api/node", s.authorized(s.streamNode))
 	routes.HandleFunc("/api/tickets", s.authorized(s.streamTickets))
 	routes.HandleFunc("/api/ticket", s.authorized(s.streamTicket))
+	routes.HandleFunc("/api/planned", s.authorized(s.streamPlanned))
 	routes.HandleFunc("/api/history", s.authorized(s.streamHistory))
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		for name, value := range securityHeaders {

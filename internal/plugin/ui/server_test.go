@@ -71,6 +71,7 @@ func TestRequestsAreChecked(t *testing.T) {
 		{"a file outside the assets", "GET", "/%2e%2e/server.go", nil, 404},
 		{"the tickets without the token", "GET", "/api/tickets", headers{"Authorization": ""}, 401},
 		{"a ticket without the token", "GET", "/api/ticket?node=gpu-0000", headers{"Authorization": ""}, 401},
+		{"planned work without the token", "GET", "/api/planned", headers{"Authorization": ""}, 401},
 		{"the history without the token", "GET", "/api/history?days=7", headers{"Authorization": ""}, 401},
 		{"the history", "GET", "/api/history?days=31", nil, 200},
 		{"more days than are kept", "GET", "/api/history?days=32", nil, 400},

@@ -96,6 +96,10 @@ func (s *server) streamTicket(w http.ResponseWriter, r *http.Request) {
 	s.streamView(w, r, func(current *snapshot) any { return current.sheet(r.URL.Query().Get("node"), s.groupBy) })
 }
 
+func (s *server) streamPlanned(w http.ResponseWriter, r *http.Request) {
+	s.streamView(w, r, func(current *snapshot) any { return plannedList{current.planned()} })
+}
+
 func (s *server) streamHistory(w http.ResponseWriter, r *http.Request) {
 	const maxDays = int(capacity.MaxAge / (24 * time.Hour))
 	days, err := strconv.Atoi(r.URL.Query().Get("days"))

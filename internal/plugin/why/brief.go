@@ -21,7 +21,7 @@ import (
 type Brief struct {
 	// Findings are what is wrong. The cause of the node's state comes first.
 	Findings []Finding `json:"findings,omitempty"`
-	// Progress is what happens to the node, or why nothing does.
+	// Progress is what happens to the node, or why nothing does. It leaves out planned work.
 	Progress []fleet.Fact `json:"progress,omitempty"`
 }
 
@@ -173,10 +173,11 @@ func progress(o *fleet.Objects, n *fleet.Node, why *Explanation, t *tickets.Tick
 	add("Workload", first("workload"))
 	add("Controller", first("controller"))
 	open := fleet.Where(o.HistoryOf(n.Name), fleet.IsOpen)
+	begun := slices.DeleteFunc(slices.Clone(open), fleet.IsPlanned)
 	switch {
-	case len(open) > 0:
-		current := max(slices.IndexFunc(open, func(m *fettlev1alpha1.Maintenance) bool { return m.Name == n.Maintenance }), 0)
-		m := fleet.SummarizeMaintenance(open[current])
+	case len(begun) > 0:
+		current := max(slices.IndexFunc(begun, func(m *fettlev1alpha1.Maintenance) bool { return m.Name == n.Maintenance }), 0)
+		m := fleet.SummarizeMaintenance(begun[current])
 		if m.Policy == "" {
 			add("Request", text.Join("\n", describeProgress(&m), m.Reason))
 		} else {
@@ -186,11 +187,11 @@ func progress(o *fleet.Objects, n *fleet.Node, why *Explanation, t *tickets.Tick
 		if m.WaitingFor != "" {
 			add("Delay", cmp.Or(reasons.WithoutCommands(m.Detail()), m.WaitingFor))
 		}
-	case n.Dead:
+	case n.Dead, len(open) > 0 && t.WaitsFor != "":
 		add("Waits for", t.WaitsFor)
 	case n.Verdict == fleet.Updating, n.Verdict == fleet.Healthy:
 		add("Rollout", first("rollout"))
-		add("Waits for", first(waitsFor))
+		add("Waits for", why.rolloutWait())
 	case n.Verdict == fleet.Cordoned, n.Verdict == fleet.InMaintenance:
 		add("Cordon", first("cordon"))
 	}
@@ -210,6 +211,17 @@ func progress(o *fleet.Objects, n *fleet.Node, why *Explanation, t *tickets.Tick
 		add("Power", t.SafeToSwitchOff.Message)
 	}
 	return facts
+}
+
+// rolloutWait returns the first wait that is not that of a Maintenance, or "".
+func (x *Explanation) rolloutWait() string {
+	for i, l := range x.Chain {
+		ofMaintenance := i > 0 && x.Chain[i-1].Kind == "maintenance"
+		if l.Kind == waitsFor && !ofMaintenance {
+			return text.Join(": ", l.Name, l.Text)
+		}
+	}
+	return ""
 }
 
 // describeProgress returns the phase of a Maintenance and the state of each step that it has tried.

@@ -34,6 +34,7 @@ func TestBrief(t *testing.T) {
 		"failing condition, no taint":     {texts{fleettest.NetworkDown}, texts{"reason:CNIConfigMissing"}},
 		"tested":                          {texts{fleettest.GPUsPassed}, texts{"!findings", "label:GPU test,text:Passed at 2025-12-24"}},
 		"cordoned":                        {texts{`nodes: [{spec: {unschedulable: true}}]`}, texts{"!findings", "not set by Fettle"}},
+		"planned reboot":                  {texts{fleettest.Requested, `maintenances: [{status: {waitingFor: {reason: Scheduled}}}]`}, texts{"{}"}},
 		"requested reboot":                {texts{fleettest.Requested, fleettest.Started, fleettest.OwnCordon}, texts{"!findings", "Working", "firmware"}},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -41,9 +41,10 @@ function drawView() {
   byID('fleet').hidden = omits('nodes');
   document.body.classList.toggle('page', Boolean(view.view));
   drawPage(view, overview);
-  const tab = (name, ...content) => h('a', { href: address({ view: name }), 'data-key': name, 'aria-current': view.view === name && 'page' }, content);
+  const tab = (name, title, total) => h('a', { href: address({ view: name }), 'data-key': name, 'aria-current': view.view === name && 'page' },
+    title, total > 0 && h('b', {}, count(total)));
   render(byID('views'), overview && [tab('', 'Fleet'),
-    !omits('repairs') && [tab('tickets', 'Tickets', overview.tickets > 0 && h('b', {}, count(overview.tickets))), tab('history', 'History')]]);
+    !omits('repairs') && [tab('planned', 'Planned', overview.planned), tab('tickets', 'Tickets', overview.tickets), tab('history', 'History')]]);
 }
 
 // changePage changes a page without a new entry in the browser's history.
@@ -154,7 +155,7 @@ document.addEventListener('click', ({ target }) => {
 // handlePageKey reports whether a key has a meaning on a page.
 function handlePageKey({ key, target }) {
   const field = byID('page').querySelector('input');
-  const first = byID('page').querySelector('#tickets a');
+  const first = byID('page').querySelector('.list a');
   if (key === '/' && field && target !== field) field.focus();
   else if (key === 'Escape' && view.node && target !== field) closeNode();
   else if (key === 'Enter' && target.id === 'pick' && field.value.trim()) go({ view: 'history', node: field.value.trim(), days: view.days });

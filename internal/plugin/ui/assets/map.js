@@ -22,6 +22,7 @@ const frameHeight = 23;
 // The legend filters by a verdict, or by one of these.
 const traits = {
   Silenced: { label: 'Silenced fault', mark: 'silenced', has: (cell) => cell.silenced },
+  Planned: { label: 'Planned work', mark: 'planned', has: (cell) => cell.planned },
   NoPods: { label: 'Out of service', mark: '', has: (cell) => cell.noPods },
 };
 
@@ -49,7 +50,7 @@ export function applyCells({ reset, cells: changed = [], removed = [] }) {
   }
   let moved = removed.length > 0;
   for (const name of removed) cells.delete(name);
-  for (const { name, group = '', verdict, reason = '', noPods = false, silenced = '' } of changed) {
+  for (const { name, group = '', verdict, reason = '', noPods = false, silenced = '', planned = '' } of changed) {
     if (!cells.has(name)) {
       const element = h('div', { id: `cell-${++lastID}`, role: 'option', 'aria-selected': String(name === opened), 'data-name': name });
       cells.set(name, { name, element });
@@ -57,9 +58,9 @@ export function applyCells({ reset, cells: changed = [], removed = [] }) {
     }
     const cell = cells.get(name);
     moved ||= cell.group !== group;
-    Object.assign(cell, { group, verdict, reason, noPods, silenced });
-    cell.element.className = `cell ${verdict}${silenced && ' silenced'}`;
-    cell.element.dataset.status = visible(reason || (silenced && 'Silenced fault') || verdicts[verdict].label);
+    Object.assign(cell, { group, verdict, reason, noPods, silenced, planned });
+    cell.element.className = `cell ${verdict}${silenced && ' silenced'}${planned && ' planned'}`;
+    cell.element.dataset.status = visible(reason || (silenced && 'Silenced fault') || (planned && `Planned: ${planned}`) || verdicts[verdict].label);
     cell.element.setAttribute('aria-label', visible(`${name}: ${describe(cell)}`));
   }
   if (moved) {
@@ -68,7 +69,9 @@ export function applyCells({ reset, cells: changed = [], removed = [] }) {
   draw();
 }
 
-const describe = (cell) => [verdicts[cell.verdict].label, cell.reason, cell.noPods && 'takes no pods', cell.silenced && `silenced: ${cell.silenced}`].filter(Boolean).join(', ');
+const describe = (cell) => [
+  verdicts[cell.verdict].label, cell.reason, cell.noPods && 'takes no pods', cell.silenced && `silenced: ${cell.silenced}`, cell.planned && `planned: ${cell.planned}`,
+].filter(Boolean).join(', ');
 
 // setFilter shows only the nodes that have the state and contain every word of the text.
 export function setFilter(next) {
@@ -98,7 +101,7 @@ function draw() {
   const words = filter.text.toLowerCase().split(/\s+/).filter(Boolean);
   const position = shown.indexOf(cursor);
   shown = sorted.filter((cell) => (!filter.state || hasState(cell, filter.state))
-    && words.every((word) => `${cell.name} ${cell.group} ${cell.reason} ${cell.silenced}`.toLowerCase().includes(word)));
+    && words.every((word) => `${cell.name} ${cell.group} ${cell.reason} ${cell.silenced} ${cell.planned}`.toLowerCase().includes(word)));
 
   const members = Map.groupBy(shown, (cell) => cell.group);
   for (const name of groups.keys()) {

@@ -2,9 +2,10 @@
 
 import { byID, h, render } from './dom.js';
 import { actions, age, count, excerpt, facts, link, mark, message, state, verdicts, words } from './parts.js';
+import { plannedEntry } from './planned.js';
 
 // Each section is a function of the node's details. It returns nothing if it has nothing to show.
-const lead = [brief, silenced, nextSteps];
+const lead = [plannedNext, brief, plannedLater, silenced, nextSteps];
 const evidence = [conditions, why, checks, timeline];
 
 // These limits keep the first command on the screen. The sections below have the rest.
@@ -48,6 +49,14 @@ function brief({ brief: { findings = [], progress = [] }, explanation, node, nam
     others.length > 0 && h('p', { class: 'line' }, h('span', { class: 'muted' }, 'Also'),
       others.slice(0, maxOtherFindings).map((other) => state(other.verdict, excerpt(other.reason))), more(others, maxOtherFindings)),
     facts(progress));
+}
+
+function plannedNext({ planned, plannedIsNext }) {
+  return planned && plannedIsNext && section('What happens next', planned.map(plannedEntry));
+}
+
+function plannedLater({ planned, plannedIsNext }) {
+  return planned && !plannedIsNext && section('Planned afterwards', planned.map(plannedEntry));
 }
 
 function silenced(details) {

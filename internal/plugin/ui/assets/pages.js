@@ -2,6 +2,7 @@
 
 import { byID, h, render } from './dom.js';
 import { drawHistory, periodOf } from './history.js';
+import { drawPlanned } from './planned.js';
 import { drawSheet } from './sheet.js';
 import { follow } from './stream.js';
 import { drawTickets } from './tickets.js';
@@ -12,11 +13,12 @@ const page = byID('page');
 let stop = () => {};
 let current = null; // the path of the stream, how to draw it, and its last message
 
-export const isPage = (name) => name === 'tickets' || name === 'history';
+export const isPage = (name) => ['planned', 'tickets', 'history'].includes(name);
 
 export const hasMessage = () => Boolean(current?.message);
 
 function choose({ view, node, days }) {
+  if (view === 'planned') return { path: 'api/planned', draw: drawPlanned };
   if (view === 'history') return { path: `api/history?${new URLSearchParams({ days: periodOf(days), node })}`, draw: node ? drawTimeline : drawHistory };
   return node ? { path: `api/ticket?${new URLSearchParams({ node })}`, draw: drawSheet } : { path: 'api/tickets', draw: drawTickets };
 }
@@ -45,7 +47,7 @@ export function drawPage(view, overview) {
   }
   const key = `${view.view} ${view.node}`;
   const note = (text) => render(page, h('p', { class: 'card empty', 'data-key': 'note' }, text));
-  if (overview.omitted?.includes('repairs')) note('Tickets and the history need permission to list and watch Maintenances and RepairPolicies.');
+  if (overview.omitted?.includes('repairs')) note('Planned work, tickets and the history need permission to list and watch Maintenances and RepairPolicies.');
   else if (current.message) render(page, h('div', { class: 'stack', 'data-key': key }, current.draw(current.message, view, overview)));
   else if (page.firstChild?.dataset.key !== key) note('Loading');
 }

@@ -103,10 +103,11 @@ function subject(problem) {
 const modes = { Automatic: 'repairs start without approval', Approve: 'each repair waits for approval', DryRun: 'no repair starts' };
 const policyMarks = { Paused: 'Held', Invalid: 'Failed' };
 
-function repairs({ repairs: view }) {
-  if (!view) return null;
-  const { policies = [], open = [], moreOpen = 0, windows = [] } = view;
+function repairs({ repairs: view, planned }) {
+  if (!view && !planned) return null;
+  const { policies = [], open = [], moreOpen = 0, windows = [] } = view ?? {};
   return panel('repairs', 'Repairs and maintenance', open.length + moreOpen,
+    planned > 0 && h('article', { 'data-key': 'planned' }, h('p', { class: 'entry' }, mark('planned'), link({ view: 'planned' }, `Planned work: ${count(planned)}`))),
     policies.map((p) => h('article', { 'data-key': `policy ${p.name}` },
       heading(h('span', {}, words(`Policy ${p.name}`)), !modes[p.state] && state(policyMarks[p.state] ?? 'Unknown', p.state)),
       message(modes[p.state] ? `Mode ${p.state}: ${modes[p.state]}` : `Mode ${p.mode}`),

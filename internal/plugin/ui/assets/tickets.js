@@ -2,10 +2,8 @@
 
 import { isLive } from './connection.js';
 import { h } from './dom.js';
-import { count, duration, excerpt, link, state, table, words } from './parts.js';
-
-// The list grows by this many rows at a time.
-const pageSize = 100;
+import { below, drawList } from './list.js';
+import { count, duration, excerpt, link, state, words } from './parts.js';
 
 const safetyMarks = { yes: 'Safe', no: 'Unhealthy' };
 
@@ -17,26 +15,19 @@ export const safety = (word, text = word) => state(safetyMarks[word] ?? 'Unknown
 
 export const ticketLink = (node) => link({ view: 'tickets', node }, words(node));
 
-const searchText = (t) => [t.keywords, t.place, t.faults, t.parts, t.waitsFor, t.action].flat().join(' ').toLowerCase();
-
 export function drawTickets({ tickets }, view) {
-  const wanted = view.text.toLowerCase().split(/\s+/).filter(Boolean);
-  const found = tickets.filter((t) => wanted.every((word) => searchText(t).includes(word)));
-  const limit = Math.max(Number(view.rows) || 0, pageSize);
   const ready = tickets.filter((t) => safeNow(t.safe) === 'yes' && t.waitsFor === 'technician').length;
-  return h('section', { class: 'card' },
-    h('div', { class: 'toolbar' },
-      h('h2', {}, 'Tickets'),
-      h('span', { class: 'muted grow', role: 'status' }, found.length < tickets.length ? `${count(found.length)} of ${count(tickets.length)}`
-        : tickets.length > 0 && `${count(tickets.length)}, oldest first. Safe to switch off and repair now: ${count(ready)}.`),
-      h('input', { id: 'find', type: 'search', value: view.text, placeholder: 'Filter by node, rack, fault, part or serial', 'aria-label': 'Filter by node, rack, fault, part or serial', autocomplete: 'off', spellcheck: 'false' })),
-    found.length === 0 ? h('p', { class: 'empty' }, tickets.length ? 'No ticket matches the filter.' : 'No node has a ticket.')
-      : table('tickets', ['Node', 'Waiting', 'Fault and part', 'Action', 'Waits for', 'Safe to switch off'], found.slice(0, limit).map(row)),
-    found.length > limit && h('p', { class: 'more' },
-      h('button', { type: 'button', 'data-rows': limit + pageSize }, 'Show more'), h('span', { class: 'muted' }, `${count(found.length - limit)} newer`)));
+  return drawList(tickets, view, {
+    id: 'tickets',
+    title: 'Tickets',
+    summary: `${count(tickets.length)}, oldest first. Safe to switch off and repair now: ${count(ready)}.`,
+    hint: 'Filter by node, rack, fault, part or serial',
+    empty: 'No node has a ticket.',
+    headings: ['Node', 'Waiting', 'Fault and part', 'Action', 'Waits for', 'Safe to switch off'],
+    searched: (t) => [t.keywords, t.place, t.faults, t.parts, t.waitsFor, t.action],
+    row,
+  });
 }
-
-const below = (text) => text && h('div', { class: 'muted' }, words(text));
 
 function row(t) {
   return h('tr', { 'data-key': t.node },
