@@ -92,17 +92,12 @@ func TestFleetLeavesANodeAloneThatTheTechnicianBoots(t *testing.T) {
 	}
 }
 
-func TestFleetBulkRequestCompletesWithoutAQuarantinedNode(t *testing.T) {
+func TestFleetBulkRequestGoesOnBesideAQuarantinedNode(t *testing.T) {
 	t.Parallel()
 	fleetSetup{gpuNodes: 4}.run(t, func(g *gpuFleet) {
 		g.quarantineFirst(failedFan)
 		g.requestBulkReboot()
-		g.after(time.Hour, g.rebooted().are(1, 2, 3), g.closed().are(0), g.tickets().are(0))
-		for _, m := range g.allMaintenances() {
-			if !m.Finished() {
-				g.t.Errorf("Maintenance %s is still %s", m.Name, describe(&m))
-			}
-		}
+		g.after(time.Hour, g.rebooted().are(1, 2, 3), g.closed().are(0), g.tickets().are(0), g.history(g.Name(0), forTechnician, "Waiting/NodeQuarantined"))
 	})
 }
 

@@ -56,11 +56,11 @@ func (p *pool) skipsFirst(name string) check {
 	return await.All(p.isCompleteOn(name, "2/3"), p.skips(name, 0))
 }
 
-// unlessSkipped also passes if a quarantine, or a repair that waits for its approval, keeps the pool's rollout off a node.
+// unlessSkipped also passes if a quarantine, or a repair that waits for its approval, keeps the pool's rollout or a request off a node.
 func (p *pool) unlessSkipped(i int, progress check) check {
 	return func(ctx context.Context) error {
 		leftToRepair := p.shows("nodewright/"+p.name, `{.status.conditions[?(@.type=="PolicyHolds")].reason}`, "MaintenanceOpen")
-		if p.skips(p.name, i)(ctx) == nil || leftToRepair(ctx) == nil {
+		if p.skips(p.name, i)(ctx) == nil || leftToRepair(ctx) == nil || p.history(p.Name(i), "Waiting/NodeQuarantined", "Quarantined/*")(ctx) == nil {
 			return nil
 		}
 		return progress(ctx)

@@ -79,7 +79,7 @@ func (r *request) warnOfHistory(s *session.Session, history map[string][]*fettle
 	var warnings nodeGroups
 	for _, o := range orders {
 		node := o.wanted.Spec.NodeName
-		warnings.add(r.describeTechnician(o, history[node]), node)
+		warnings.add(r.describeTechnician(s, o, history[node]), node)
 		if o.kept != "" {
 			warnings.add("the request keeps "+o.kept+", which was set for one node alone; to change that, name only that node", node)
 		}
@@ -95,24 +95,21 @@ func (r *request) warnOfHistory(s *session.Session, history map[string][]*fettle
 }
 
 // describeTechnician returns what a hold or a quarantine of the node means for an order, or "".
-func (r *request) describeTechnician(o order, history []*fettlev1alpha1.Maintenance) string {
-	state := ""
-	switch {
-	case slices.ContainsFunc(history, (*fettlev1alpha1.Maintenance).Quarantines):
-		state = "quarantine"
-	case r.step.Hold == nil && slices.ContainsFunc(history, maintenance.KeepsNodeOnHold):
-		state = "hold"
-	default:
-		return ""
-	}
+func (r *request) describeTechnician(s *session.Session, o order, history []*fettlev1alpha1.Maintenance) string {
+	quarantined := slices.ContainsFunc(history, (*fettlev1alpha1.Maintenance).Quarantines)
+	held := slices.ContainsFunc(history, maintenance.KeepsNodeOnHold)
 	waits := o.wanted.Spec.Bulk || o.earlier != nil && maintenance.AwaitsTechnician(o.earlier)
 	switch {
-	case r.step.Hold != nil:
-		return "the quarantine continues beside the hold, and release ends both"
-	case waits:
-		return fmt.Sprintf("the %s waits until the %s has ended; to run it sooner, name only that node, without dates", r.verb(), state)
+	case r.step.Hold == nil && waits && (quarantined || held):
+		return fmt.Sprintf("the %s waits until the hold or the quarantine has ended; to run it sooner, name only that node, without dates", r.verb())
+	case quarantined && r.bulk:
+		return "the quarantine continues afterwards"
+	case quarantined:
+		return "the node stays quarantined afterwards; to return it to service, run: " + s.Hints().Plugin("release", o.wanted.Spec.NodeName)
+	case held && r.step.Hold == nil:
+		return fmt.Sprintf("the hold does not delay the %s, and continues afterwards; check that nobody is working there", r.verb())
 	}
-	return fmt.Sprintf("the %s does not delay the %s, and continues afterwards; check that nobody is working there", state, r.verb())
+	return ""
 }
 
 // describeCancellation returns a warning if a person has cancelled the latest request like this one, or "".

@@ -41,7 +41,7 @@ type ticketRow struct {
 
 func (s *snapshot) listTickets() ticketList {
 	list := ticketList{Tickets: []ticketRow{}}
-	all := tickets.List(s.objects, s.hints).Tickets
+	all := tickets.List(s.objects, s.hints).All()
 	for i := range all {
 		row := rowOf(&all[i])
 		row.Keywords = s.keywords(&all[i])

@@ -120,7 +120,7 @@ func TestFreezeDelaysPlannedWork(t *testing.T) {
 	contains(t, c.outputOf(t, "reboot", node, "--reason=kernel", "-y"), "Waiting (WindowClosed)", frozen, "expiry is paused", "--urgent")
 	contains(t, c.outputOf(t, "why", node), "takes pods", frozen)
 	c.expectNode(t, f, 0, false, 0)
-	contains(t, c.outputOf(t, "reboot", node, "--reason=kernel", "--urgent", "--wait", "-y"), "is now urgent", "Succeeded")
+	contains(t, c.outputOf(t, "reboot", node, "--reason=kernel", "--urgent", "--wait", "-y"), "--urgent is now on", "Succeeded")
 	c.expectNode(t, f, 0, false, 1)
 }
 

@@ -17,14 +17,19 @@ import (
 	"github.com/fettle-dev/fettle/internal/decide/planner"
 )
 
-// announcementPeriod is the time between the events for one planned eviction. By default, the API server deletes an event after an hour.
-const announcementPeriod = 50 * time.Minute
+// announcementPeriod returns the time between the events for one planned eviction. By default, the API server deletes an event after an
+// hour. The time differs between nodes, so that their events do not keep coming at once.
+func announcementPeriod(node string) time.Duration {
+	const shortest, spread = 40 * time.Minute, 15 * time.Minute
+	return shortest + time.Duration(crc32.ChecksumIEEE([]byte(node)))*time.Second%spread
+}
 
 // announcement is what the owners of a node's jobs were last told.
 type announcement struct {
 	// requests are those that plan an eviction.
 	requests []*fettlev1alpha1.Maintenance
-	period   time.Time
+	// renewal is when the events are repeated.
+	renewal time.Time
 }
 
 // announcements has them by node name. A new leader starts with none, and announces again.
@@ -48,24 +53,21 @@ func (a *announcements) set(node string, value announcement) {
 	}
 }
 
-// periodOf returns the start of a node's current announcementPeriod. It differs between nodes, so that their events do not come at once.
-func periodOf(node string, now time.Time) time.Time {
-	offset := time.Duration(crc32.ChecksumIEEE([]byte(node))) * time.Second % announcementPeriod
-	return now.Add(-offset).Truncate(announcementPeriod).Add(offset)
-}
-
 // announceEvictions keeps an event about each planned eviction on the job, and emits another when that is called off.
 func (r *nodeReconciler) announceEvictions(ctx context.Context) {
 	history := r.o.Ledger.HistoryOf(r.node.Name)
 	was := r.executor.announcements.get(r.node.Name)
-	is := announcement{period: periodOf(r.node.Name, r.now)}
+	is := announcement{renewal: was.renewal}
+	if !r.now.Before(was.renewal) {
+		is.renewal = r.now.Add(announcementPeriod(r.node.Name))
+	}
 	for _, m := range history {
 		if maintenance.PlansEviction(m) {
 			is.requests = append(is.requests, m)
-			r.requeueAfter(is.period.Add(announcementPeriod).Sub(r.now))
+			r.requeueAfter(is.renewal.Sub(r.now))
 		}
 	}
-	isUnchanged := slices.Equal(was.requests, is.requests) && (was.period.Equal(is.period) || len(is.requests) == 0)
+	isUnchanged := slices.Equal(was.requests, is.requests) && (was.renewal.Equal(is.renewal) || len(is.requests) == 0)
 	if isUnchanged || !r.o.Leadership.IsLeader() {
 		return
 	}
@@ -74,13 +76,20 @@ func (r *nodeReconciler) announceEvictions(ctx context.Context) {
 		r.requeueAfter(evictionRetry)
 		return
 	}
+	tell := func(m *fettlev1alpha1.Maintenance, reason, format, suffix string) {
+		for _, pod := range r.evictableJobs(ctx, m, pods) {
+			event := podEvent(&pod, corev1.EventTypeNormal, reason, "Wait", fmt.Sprintf(format, pod.Name, r.node.Name, maintenance.EvictionCause(m))+suffix)
+			event.OnceFor += fmt.Sprint(m.UID, m.Generation, is.renewal.Unix())
+			r.o.Events.Add(event)
+		}
+	}
 	for _, m := range was.requests {
 		if isCalledOff(m, history) {
-			r.tellJobs(ctx, m, pods, maintenance.EventPodSpared, "Fettle no longer plans to evict pod %s from node %s for %s", "")
+			tell(m, maintenance.EventPodSpared, "Fettle no longer plans to evict pod %s from node %s for %s", "")
 		}
 	}
 	for _, m := range is.requests {
-		r.tellJobs(ctx, m, pods, maintenance.EventPodAwaited, "pod %s must leave node %s for %s", "; "+maintenance.DescribeEviction(m))
+		tell(m, maintenance.EventPodAwaited, "pod %s must leave node %s for %s", "; "+maintenance.DescribeEviction(m))
 	}
 	r.executor.announcements.set(r.node.Name, is)
 }
@@ -93,18 +102,11 @@ func isCalledOff(was *fettlev1alpha1.Maintenance, history []*fettlev1alpha1.Main
 	})
 }
 
-// tellJobs emits an event for each job that a request protects until its date. format takes the pod, the node and the cause.
-func (r *nodeReconciler) tellJobs(ctx context.Context, m *fettlev1alpha1.Maintenance, pods []corev1.Pod, reason, format, suffix string) {
-	rules := drains.RulesFor(r.snapshot.Protected, m, false).On(r.node, r.o.Namespace)
-	jobs := rules.Protected(pods, r.watchedBudgets(ctx))
-	for i := range pods {
-		pod := &pods[i]
+// evictableJobs returns the pods that a request protects until its date, and would evict then.
+func (r *nodeReconciler) evictableJobs(ctx context.Context, m *fettlev1alpha1.Maintenance, pods []corev1.Pod) []corev1.Pod {
+	jobs := drains.RulesFor(r.snapshot.Protected, m, false).On(r.node, r.o.Namespace).Protected(pods, r.watchedBudgets(ctx))
+	return slices.DeleteFunc(slices.Clone(pods), func(pod corev1.Pod) bool {
 		isJob := slices.ContainsFunc(jobs, func(job eviction.Remaining) bool { return job.UID == pod.UID })
-		if !isJob || pod.DeletionTimestamp != nil || eviction.RunsSlurmJobs(pod) {
-			continue
-		}
-		event := podEvent(pod, corev1.EventTypeNormal, reason, "Wait", fmt.Sprintf(format, pod.Name, r.node.Name, maintenance.EvictionCause(m))+suffix)
-		event.OnceFor += fmt.Sprint(m.UID, m.Generation, periodOf(r.node.Name, r.now).Unix())
-		r.o.Events.Add(event)
-	}
+		return !isJob || pod.DeletionTimestamp != nil || eviction.RunsSlurmJobs(&pod)
+	})
 }
