@@ -146,6 +146,23 @@ func TestAlertsFire(t *testing.T) {
 	promtool(t, command...)
 }
 
+func TestAlertNamesTheNodesOfMissedRequests(t *testing.T) {
+	t.Parallel()
+	const name, reason = "FettleRequestsMissed", `the "big" one`
+	rule := alertsOf(t, monitoringFiles(t, "prometheus")["alerts.yaml"])[name]
+	rule.Annotations = map[string]string{"description": rule.Annotations["description"]}
+	var input []object
+	for node, cause := range map[string]string{"a": "WindowClosed", "b": "Expired"} {
+		input = append(input, object{"series": fmt.Sprintf("fettle_missed_request{node=%q,request=%q,cause=%q}", node, reason, cause), "values": "1x20"})
+	}
+	alert := object{"exp_labels": object{"severity": "warning", "request": reason}, "exp_annotations": object{
+		"description": `The request "` + reason + `" waits after its date, or has expired, on 2 node(s): a (WindowClosed), b (Expired). Run: kubectl fettle status`,
+	}}
+	test := object{"interval": "1m", "input_series": input, "alert_rule_test": []object{{"alertname": name, "eval_time": "15m", "exp_alerts": []object{alert}}}}
+	file := write(t, encode(t, object{"groups": []object{{"name": name, "rules": []alertRule{rule}}}}))
+	promtool(t, "test", "rules", write(t, encode(t, object{"rule_files": []string{file}, "tests": []object{test}})))
+}
+
 const runbooks = "docs/operations/runbooks.md"
 
 func TestEachAlertHasARunbook(t *testing.T) {

@@ -8,6 +8,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/decide/nodemeta"
 	"github.com/fettle-dev/fettle/internal/decide/planner"
 )
 
@@ -52,7 +53,7 @@ func TechnicianWait(m *fettlev1alpha1.Maintenance, node *corev1.Node, history []
 			wait.Reason = planner.NodeOnHold
 		}
 	}
-	if RecordsFor(node, history, now).Quarantine != "" {
+	if nodemeta.IsClosed(node) && RecordsFor(node, history, now).Quarantine != "" { // the first test spares most nodes the second
 		return planner.Wait{Reason: planner.NodeQuarantined}
 	}
 	return wait

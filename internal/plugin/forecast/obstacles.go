@@ -78,10 +78,12 @@ func (s *simulation) lackOfBudget(requests []*fettlev1alpha1.Maintenance) []stri
 		return nil
 	}
 	var spenders []string
+	held := map[int]bool{}
+	for _, r := range s.fleet.Requests {
+		held[r.Node] = held[r.Node] || !own[r.Name]
+	}
 	for i := range s.fleet.Nodes {
-		n := &s.fleet.Nodes[i]
-		hasOtherHold := slices.ContainsFunc(s.fleet.Requests, func(r planner.Request) bool { return r.Node == i && !own[r.Name] })
-		if (n.Unavailable || hasOtherHold) && !n.Faulty && !n.NeverServed && !slices.Contains(waiting, n.Name) {
+		if n := &s.fleet.Nodes[i]; (n.Unavailable || held[i]) && !n.Faulty && !n.NeverServed && !slices.Contains(waiting, n.Name) {
 			spenders = append(spenders, n.Name)
 		}
 	}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"k8s.io/apimachinery/pkg/util/sets"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
@@ -24,8 +25,8 @@ func (r *request) announce(ctx context.Context, s *session.Session, c client.Cli
 		drained = append(drained, o.wanted)
 	}
 	if r.step.TestGPUs != nil {
-		testable := warnOfUntestable(ctx, s, c, nodesOf(drained))
-		drained = fleet.Where(drained, func(m *fettlev1alpha1.Maintenance) bool { return slices.Contains(testable, m.Spec.NodeName) })
+		testable := sets.New(warnOfUntestable(ctx, s, c, nodesOf(drained))...)
+		drained = fleet.Where(drained, func(m *fettlev1alpha1.Maintenance) bool { return testable.Has(m.Spec.NodeName) })
 	}
 	if len(drained) == 0 {
 		return "only record that the GPUs were not tested, unless the cause ends before the request starts"

@@ -55,6 +55,9 @@ func run(ctx context.Context, out io.Writer, nodes, rounds int) (err error) {
 		{args: "fettle faults", want: "would reboot (default/gpu-reboot)"},
 		{args: "fettle why sim-00000", want: "set by rule network"},
 		{args: "fettle why nodewright/tuning", want: fmt.Sprintf("%d of %[1]d nodes complete", nodes)},
+		// These end at their question, because they have no input.
+		{args: "fettle hold sim-00000 --reason visit --evict-after 1d", want: "This will drain node sim-00000"},
+		{args: "fettle reboot sim-.* --reason update --when-idle --evict-after 1d", want: fmt.Sprintf("This will drain and reboot %d nodes", nodes)},
 	}
 	// The commands take turns, so that a slow moment of the host affects all alike. The first round fills kubectl's cache.
 	for range rounds + 1 {

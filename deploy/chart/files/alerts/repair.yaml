@@ -34,7 +34,7 @@ groups:
           summary: Requested maintenance has missed its date
           description: >-
             The request "{{ $labels.request }}" waits after its date, or has expired, on {{ $value }} node(s):
-            {{ range printf "topk(10, fettle_missed_request{request=%q})" $labels.request | query | sortByLabel "node" }}{{ .Labels.node }} ({{ .Labels.cause }}) {{ end }}
+            {{ range $i, $s := printf "topk(10, fettle_missed_request{request=%q})" $labels.request | query | sortByLabel "node" }}{{ if $i }}, {{ end }}{{ $s.Labels.node }} ({{ $s.Labels.cause }}){{ end }}.
             Run: kubectl fettle status
           runbook_url: https://github.com/fettle-dev/fettle/blob/main/docs/operations/runbooks.md#fettlerequestsmissed
       # The delay covers that of a repair rule and the trial, so that an incident that ends in tickets notifies once.
