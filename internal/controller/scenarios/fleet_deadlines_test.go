@@ -73,6 +73,19 @@ func TestVisitGoesBeforeARolloutThatWaitsForJobs(t *testing.T) {
 	}
 }
 
+func TestDateDrainsTheHoldsThatWereCordonedForIt(t *testing.T) {
+	t.Parallel()
+	tier.Integration(t)
+	for name, setup := range map[string]fleetSetup{"nodes": {gpuNodes: 40}, "racks": {gpuNodes: 16, nodesPerRack: 4}} {
+		setup.runAs(t, name, func(g *gpuFleet) {
+			g.startJobs(span(0, 8)...)
+			g.do("hold #0 #1 #2 #3 #4 #5 #6 #7 --reason cables --not-before 1h --evict-after 2h", "the budget allows only 4 of these 8 holds")
+			g.after(119*time.Minute, g.cordons().are(0, 1, 2, 3))
+			g.after(10*time.Minute, g.cordons().are(0, 1, 2, 3), g.evicted().are(0, 1, 2, 3))
+		})
+	}
+}
+
 func TestUrgentWorkGoesBeforeADate(t *testing.T) {
 	t.Parallel()
 	tier.Integration(t)
@@ -206,6 +219,15 @@ func TestCommandNamesWhatItForesees(t *testing.T) {
 		g.asks(friday+"1h", "!warning")
 		g.asks(friday+"2d", "the freeze launch lasts until")
 		g.asks(friday+"4d", "the freeze launch stops planned work from")
+		g.freeze(10 * 24 * time.Hour)
+		g.do("reboot #0 --reason CVE-1 --evict-after 1d", "expiry is paused")
+	})
+	fleetSetup{gpuNodes: 4}.runAs(t, "a hold that waits for jobs", func(g *gpuFleet) {
+		g.startJobs(0)
+		g.do("hold #0 --reason visit --evict-after 3d")
+		g.after(time.Minute, g.cordons().are(0))
+		g.asks(friday+"2h", "!budget")
+		g.asks(friday+"4d", "the budget is spent; unavailable by then: #0")
 	})
 	fleetSetup{gpuNodes: 16}.runAs(t, "a spent budget", func(g *gpuFleet) {
 		g.do("reboot #5 --reason other")

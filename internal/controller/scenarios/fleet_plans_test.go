@@ -6,6 +6,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/fettle-dev/fettle/internal/plugin/tickets"
+	"github.com/fettle-dev/fettle/test/must"
 	"github.com/fettle-dev/fettle/test/tier"
 )
 
@@ -18,7 +20,7 @@ func TestChangeOfPlanChangesOnlyWhatItNames(t *testing.T) {
 		g.do("hold #0 --reason fan --not-before 1h --evict-after " + old)
 		moved := timeIn(3 * time.Hour)
 		g.do("hold #0 --reason fan --evict-after "+moved, "--evict-after becomes", "(it was ", "--not-before stays", "This will change the hold", "after "+moved, "!"+old)
-		g.after(0, g.prints("hold #0 --reason fan --not-before 4h", "node #0 already has", "exit 64"))
+		g.after(0, g.prints("hold #0 --reason fan --not-before 4h", "on node #0, --evict-after", "exit 64"))
 		g.asks("hold #0 --reason other --not-before 9h", `a second hold beside "fan", which does not start before`, "hold #0 --reason=fan")
 		g.after(59*time.Minute, g.cordons().none())
 		g.after(2*time.Minute, g.cordons().are(0))
@@ -39,11 +41,26 @@ func TestChangeOfPlanChangesOnlyWhatItNames(t *testing.T) {
 		g.after(2*time.Hour, g.evicted().are(2, 3), g.cordons().none())
 		g.after(2*time.Hour, g.evicted().are(0, 2, 3))
 	})
+	fleetSetup{gpuNodes: 4}.runAs(t, "a node that is requested again gets the plan of the others", func(g *gpuFleet) {
+		g.startJobs(0, 1, 2)
+		g.do(friday + "4d")
+		g.do("cancel #0")
+		g.after(time.Hour, g.rebooted().are(3))
+		g.do("reboot #all --reason CVE-1 --evict-after 5d", "was cancelled")
+		g.do("reboot #3 --reason CVE-1 --evict-after 6d", "leaving out node #3")
+		g.after(time.Hour, g.cordons().none(), g.hasBooted(3, 1))
+	})
+	fleetSetup{gpuNodes: 4}.runAs(t, "the questions name a reboot behind a hold", func(g *gpuFleet) {
+		g.do("hold #0 --reason fan --wait")
+		g.do("reboot #0 #1 --reason CVE-1")
+		g.asks("cancel #0", "2 Maintenances (hold: fan, reboot: CVE-1)")
+		g.asks("release #0", "after the release, Fettle runs the Maintenance (reboot: CVE-1)")
+	})
 	fleetSetup{gpuNodes: 4}.runAs(t, "no date is written unless all are valid", func(g *gpuFleet) {
 		g.do("hold #0 #1 --reason visit --not-before 1h --evict-after 9h")
 		g.do("hold #1 --reason visit --evict-after 2h")
 		before := g.f.mark()
-		g.after(0, g.prints("hold #0 #1 --reason visit --not-before 3h", "node #1 already has", "exit 64"))
+		g.after(0, g.prints("hold #0 #1 --reason visit --not-before 3h", "on node #1, --evict-after", "exit 64"))
 		if written := g.f.writesSince(before); strings.Contains(fmt.Sprint(written), "maintenances") {
 			t.Errorf("got the writes %v", written)
 		}
@@ -75,7 +92,7 @@ func TestUrgentHoldClosesASuspectNodeWithoutBudget(t *testing.T) {
 	fleetSetup{gpuNodes: 10}.run(t, func(g *gpuFleet) {
 		g.startJobs(span(1, 8)...)
 		g.do("hold #0 --reason visit --wait")
-		g.do("hold #1 --reason suspect --urgent", "BudgetSpent")
+		g.do("hold #1 --reason suspect --urgent", "BudgetSpent", "cordoned meanwhile")
 		g.after(5*time.Second, g.cordons().are(0, 1))
 		g.do("hold #4 --reason planned")
 		g.do("hold #5 #6 --reason several --urgent")
@@ -84,7 +101,7 @@ func TestUrgentHoldClosesASuspectNodeWithoutBudget(t *testing.T) {
 		g.after(time.Minute, g.cordons().are(0, 1))
 		g.do("cancel #4 #5 #6 #7 #8")
 		g.do("hold #2 --reason suspect --urgent")
-		g.do("hold #3 --reason suspect --urgent")
+		g.do("hold #3 --reason suspect --urgent", "has not cordoned the node")
 		g.restart(time.Minute)
 		g.after(time.Hour, g.cordons().are(0, 1, 2), g.evicted().none(), g.prints("ticket", "#1 ", " pods no hold: suspect", "!#3"), g.whyHas(1, "BudgetSpent"))
 		g.do("hold #2 --reason suspect --not-before 1d")
@@ -103,6 +120,13 @@ func TestTechnicianSeesTheReasonOfAHold(t *testing.T) {
 		g.do("hold #1 --reason replace-DIMM-B2 --wait")
 		g.after(time.Hour, g.withSeries("fettle_ticket").none(), g.problems().none(), g.prints("ticket", "#1 ", "technician", "hold: replace-DIMM-B2"),
 			g.prints("ticket #1", "Action: replace-DIMM-B2", "release #1"), g.prints("ticket -o json", `"tickets": [], "onHold": [ { "node": "#1"`))
+		o, err := g.loader.Load(g.t.Context(), tickets.TicketParts)
+		if must.NoError(g.t, err); tickets.Count(o) != 1 {
+			g.t.Errorf("the web view counts %d tickets", tickets.Count(o))
+		}
+		g.powerOff(1)
+		g.after(time.Hour, g.prints("ticket #1", "Action: replace-DIMM-B2", "!BMC"))
+		g.powerOn(1)
 		g.do("release #1 --wait")
 		g.after(0, g.prints("ticket", "No node has a ticket"))
 	})

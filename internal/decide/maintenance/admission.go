@@ -3,7 +3,6 @@ package maintenance
 import (
 	"cmp"
 	"slices"
-	"time"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
@@ -38,7 +37,7 @@ func (v *view) awaitAdmission() bool {
 	case v.Granted && !mustWait:
 		return v.start()
 	case v.Evaluated && mustWait, scheduled: // no pass evaluates a scheduled request
-		v.waitForAdmission(wait, expires)
+		v.waitForAdmission(wait)
 	case v.Maintenance.Status.StartTime == nil: // the next pass decides, so a write now would be wasted
 		*s = *v.Maintenance.Status.DeepCopy()
 		v.undecided = true
@@ -70,7 +69,7 @@ func (v *view) endBeforeAdmission() bool {
 	return false
 }
 
-func (v *view) waitForAdmission(wait planner.Wait, expires time.Time) {
+func (v *view) waitForAdmission(wait planner.Wait) {
 	message := wait.Message()
 	switch awaitsJobs := wait.Reason == planner.NonInterruptPodsRunning; {
 	case awaitsJobs && v.Evicter != nil:
@@ -79,9 +78,10 @@ func (v *view) waitForAdmission(wait planner.Wait, expires time.Time) {
 		message += "; " + DescribeEviction(v.m)
 	}
 	if wait.Reason == planner.WindowClosed && !isRepair(v.m) { // it can expire before the window opens
-		message += describeExpiry(expires)
+		message += v.describeExpiry()
 	} else {
 		v.closeNode()
+		message += v.describeClosing()
 	}
 	v.waitFor(fettlev1alpha1.MaintenanceWaiting, string(wait.Reason), message)
 }

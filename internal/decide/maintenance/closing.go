@@ -44,6 +44,17 @@ func (v *view) closeNode() {
 	}
 }
 
+// describeClosing returns, as the end of a message, whether a request that ClosesEarly has done so.
+func (v *view) describeClosing() string {
+	switch {
+	case !ClosesEarly(v.m):
+		return ""
+	case WaitsClosed(v.m):
+		return "; the node is cordoned meanwhile"
+	}
+	return "; the request has not cordoned the node"
+}
+
 // WaitsClosed reports whether a Maintenance has cordoned its node and waits for its admission.
 func WaitsClosed(m *fettlev1alpha1.Maintenance) bool {
 	return m.Status.CloseTime != nil && !m.Active() && !m.Finished()

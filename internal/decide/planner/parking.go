@@ -50,11 +50,26 @@ func (q *requestQueue) resumeParked(urgent bool) {
 		if wait != (Wait{}) {
 			continue
 		}
-		q.take(c.index, q.impactOf(r))
+		q.countDrain(i, r)
 		q.racks.onNode[i].start()
-		for _, quota := range q.concurrencyQuotas(r) {
-			q.drainedQuotas[quota].Free--
+	}
+}
+
+// reserveForDue counts the due requests that have yet to notice their date, and so still wait for jobs. Those in the queue have the same
+// date, and would otherwise take the places of the nodes that were cordoned for it.
+func (q *requestQueue) reserveForDue() {
+	for i := range q.fleet.Requests {
+		if r := &q.fleet.Requests[i]; r.Active && r.Due && q.fleet.Nodes[r.Node].Parking.State == ParkedForPods {
+			q.countDrain(r.Node, r)
 		}
+	}
+}
+
+// countDrain counts parked work as running.
+func (q *requestQueue) countDrain(node int, r *Request) {
+	q.take(node, q.impactOf(r))
+	for _, quota := range q.concurrencyQuotas(r) {
+		q.drainedQuotas[quota].Free--
 	}
 }
 

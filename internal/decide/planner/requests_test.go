@@ -220,3 +220,14 @@ func TestRequestClosesEarlyOnlyForTheBudget(t *testing.T) {
 		}
 	}
 }
+
+func TestDueRequestLeavesThePlaceOfAnotherThatIsCordoned(t *testing.T) {
+	f := newFleet(2)
+	f.Budget = &planner.Budget{Max: 1}
+	f.Nodes[0].Unavailable, f.Nodes[0].OnlyCordoned = true, true
+	f.Nodes[0].Parking = planner.Parking{State: planner.ParkedForPods, Yields: true}
+	f.Requests = []planner.Request{{Name: "a", Active: true, Holds: true, Due: true}, {Name: "b", Node: 1, Holds: true, Due: true}}
+	if got := planner.Admit(f).Requests[1]; got.Reason != planner.BudgetSpent {
+		t.Errorf("the second hold waits for %+v", got)
+	}
+}

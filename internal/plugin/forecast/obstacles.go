@@ -64,7 +64,7 @@ func (s *simulation) closedDates(requests []*fettlev1alpha1.Maintenance) (obstac
 		}
 	}
 	for _, cause := range slices.Sorted(maps.Keys(affected)) {
-		obstacles = append(obstacles, fmt.Sprintf("on %s, %s; --urgent passes windows and freezes", text.Some(affected[cause], maxNames), cause))
+		obstacles = append(obstacles, fmt.Sprintf("on %s, %s; to pass windows and freezes, add --urgent beside the dates", text.Some(affected[cause], maxNames), cause))
 	}
 	return obstacles
 }
@@ -121,11 +121,13 @@ func (s *simulation) skipToDate(requests []*fettlev1alpha1.Maintenance) (own map
 	})
 	s.finishRollouts()
 	var lasting []planner.Request
+	keepsJobs := map[int]bool{}
 	for i, r := range s.fleet.Requests {
 		switch m := s.requests[i].Maintenance; {
 		case r.Holds && !m.Spec.Released && !maintenance.IsCancelled(m), own[r.Name] && !r.Active, maintenance.IsWithProvider(m):
-			r.Due = false // so that it is not put before the holds that were planned first
+			r.Due = m.Spec.EvictAfter != nil && own[r.Name] || !r.Active && !own[r.Name] // the holds that were planned first go first
 			lasting = append(lasting, r)
+			keepsJobs[r.Node] = keepsJobs[r.Node] || !own[r.Name] && r.Active && !maintenance.IsEvictionDue(m, last)
 		default:
 			s.finishMaintenance(r)
 		}
@@ -134,7 +136,10 @@ func (s *simulation) skipToDate(requests []*fettlev1alpha1.Maintenance) (own map
 	s.fleet.Stop = ""
 	for i := range s.fleet.Nodes {
 		n := &s.fleet.Nodes[i]
-		n.Closed, n.ForeignCordon, n.Parking, n.StillAdmitted = "", planner.Cordon{}, planner.Parking{}, false
+		n.Closed, n.ForeignCordon, n.StillAdmitted = "", planner.Cordon{}, false
+		if !keepsJobs[i] {
+			n.Parking = planner.Parking{}
+		}
 		if n.RackCordon == racks.InProgress {
 			n.RackCordon, n.Unavailable = "", n.OutOfService()
 		}

@@ -60,9 +60,11 @@ func (r *request) describeOrders(s *session.Session, orders []order, drained []*
 	})
 	isNew := func(m *fettlev1alpha1.Maintenance) bool { return m.Name == "" }
 	created := nodesOf(fleet.Where(drained, isNew))
-	if dates := r.describeDates(); dates != "" && len(created) > 0 {
-		fmt.Fprintf(s.ErrOut, "The %s of %s %s.\n", r.verb(), operate.DescribeNodes(created), dates)
+	var plans nodeGroups
+	for _, m := range fleet.Where(drained, isNew) {
+		plans.add(describePlan(&m.Spec), m.Spec.NodeName)
 	}
+	plans.each(func(nodes, plan string) { fmt.Fprintf(s.ErrOut, "The %s of %s %s.\n", r.verb(), nodes, plan) })
 	change := fmt.Sprintf("change the %s of %s", r.verb(), operate.DescribeNodes(changed))
 	switch {
 	case len(changed) == 0 && len(created) == 0:
@@ -85,10 +87,10 @@ func (r *request) warnOfHistory(s *session.Session, history map[string][]*fettle
 			warnings.add("the request keeps "+o.kept+", which was set for one node alone; to change that, name only that node", node)
 		}
 		if o.overdue {
-			warnings.add("the time to evict has passed, and stays; to postpone the request, first repeat it with --evict-after="+noDate, node)
+			warnings.add("the time to evict has passed, and stays; to postpone it, give a date instead of a weekday or a duration", node)
 		}
 		if o.earlier == nil {
-			warnings.add(r.describeCancellation(history[node]), node)
+			warnings.add(r.describeEnd(history[node]), node)
 			warnings.add(r.describeOtherHold(s, history[node]), node)
 		}
 	}
@@ -113,13 +115,20 @@ func (r *request) describeTechnician(s *session.Session, o order, history []*fet
 	return ""
 }
 
-// describeCancellation returns a warning if a person has cancelled the latest request like this one, or "".
-func (r *request) describeCancellation(history []*fettlev1alpha1.Maintenance) string {
+// describeEnd returns a warning if the latest request like this one was cancelled, or has expired with a date of its own. Otherwise it
+// returns "".
+func (r *request) describeEnd(history []*fettlev1alpha1.Maintenance) string {
 	same := fleet.Where(history, func(m *fettlev1alpha1.Maintenance) bool { return m.Spec.Reason == r.reason && r.hasStepOf(m) })
-	if !r.bulk || len(same) == 0 || !same[len(same)-1].Spec.Cancelled {
+	if !r.bulk || len(same) == 0 {
 		return ""
 	}
-	return fmt.Sprintf("the %s for this reason was cancelled, and is requested again", r.verb())
+	switch last := same[len(same)-1]; {
+	case last.Spec.Cancelled:
+		return fmt.Sprintf("the %s for this reason was cancelled, and is requested again", r.verb())
+	case last.Status.Reason == maintenance.Expired && ownDates(last).Has(evictAfterFlag):
+		return fmt.Sprintf("the %s with its own --%s has expired, and is requested again without that exception", r.verb(), evictAfterFlag)
+	}
+	return ""
 }
 
 // describeOtherHold returns a warning if a new hold is the second of its node, or "".
@@ -131,8 +140,7 @@ func (r *request) describeOtherHold(s *session.Session, history []*fettlev1alpha
 		return ""
 	}
 	first := holds[0]
-	its := dates{notBefore: date{at: first.Spec.NotBefore}, evictAfter: date{at: first.Spec.EvictAfter}}
-	warning := fmt.Sprintf("this is a second hold beside %q%s", first.Spec.Reason, text.Prefixed(", which ", its.describeDates()))
+	warning := fmt.Sprintf("this is a second hold beside %q%s", first.Spec.Reason, text.Prefixed(", which ", describePlan(&first.Spec)))
 	switch {
 	case maintenance.Acted(first):
 		return warning + "; each needs its own release"

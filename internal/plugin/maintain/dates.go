@@ -24,6 +24,8 @@ type date struct {
 	// at is nil if the flag is not given, or is noDate.
 	at    *metav1.Time
 	given bool
+	// moves is true for a weekday or a duration, which means another time when the command is repeated.
+	moves bool
 }
 
 // String implements pflag.Value.
@@ -39,7 +41,8 @@ func (d *date) Set(text string) error {
 		return nil
 	}
 	at, err := parseFuture(text, time.Now())
-	d.at = &metav1.Time{Time: at}
+	later, _ := parseFuture(text, at) // an error has the same time
+	d.at, d.moves = &metav1.Time{Time: at}, !later.Equal(at)
 	return err
 }
 
@@ -84,12 +87,12 @@ func validateDates(spec *fettlev1alpha1.MaintenanceSpec) error {
 	return nil
 }
 
-// describeDates returns how the flags were understood, or "" if none has a time.
-func (d *dates) describeDates() string {
+// describePlan returns when a request starts and evicts, or "" if it has no dates.
+func describePlan(spec *fettlev1alpha1.MaintenanceSpec) string {
 	return text.Join(" and ",
-		text.Prefixed("does not start before ", d.notBefore.String()),
-		text.Prefixed("evicts protected pods after ", d.evictAfter.String()),
-		text.Prefixed("expires on ", d.expires.String()))
+		text.Prefixed("does not start before ", formatDate(spec.NotBefore)),
+		text.Prefixed("evicts protected pods after ", formatDate(spec.EvictAfter)),
+		text.Prefixed("expires on ", formatDate(spec.Expires)))
 }
 
 // ownDatesAnnotation on a Maintenance lists the flags whose dates were set or removed for its node alone. Without it, a request for one

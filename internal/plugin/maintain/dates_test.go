@@ -87,6 +87,15 @@ func TestDateFlags(t *testing.T) {
 	}
 }
 
+func TestOnlyAWeekdayOrADurationMoves(t *testing.T) {
+	for text, want := range map[string]bool{"3d": true, "Fri 12:00": true, "2037-01-14": false, "Wed 2037-01-14 12:00": false, "14 Jan 2037 06:00:00 GMT": false} {
+		var d date
+		if err := d.Set(text); err != nil || d.moves != want {
+			t.Errorf("%s: got %t and the error %v", text, d.moves, err)
+		}
+	}
+}
+
 func TestRequestForSeveralNodesLeavesOutThoseThatAreDone(t *testing.T) {
 	history := []fettlev1alpha1.Maintenance{*parse("a", aReboot, finished), *parse("b", aReboot, cancelled, `spec: {nodeName: b}`)}
 	when := formatMoment(history[0].Status.EndTime.Local())

@@ -3,6 +3,7 @@ package maintain
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -35,16 +36,56 @@ func (r *request) orders(history map[string][]*fettlev1alpha1.Maintenance, nodes
 		o := order{wanted: r.newMaintenance(node)}
 		if earlier := r.repeated(o.wanted, history[node]); earlier != nil {
 			o = r.change(earlier, now)
-			if err := validateDates(&o.wanted.Spec); err != nil {
-				return nil, session.Usagef("nothing was changed, because of the dates that node %s already has: %v; give both dates, or set one to %q", node, err, noDate)
-			}
-			if !r.urgent && maintenance.RankOf(earlier) != planner.RankNow && maintenance.RankOf(o.wanted) == planner.RankNow {
-				return nil, session.Usagef("nothing was changed, because the %s of node %s is urgent, and would evict its jobs now; add --when-idle to let them finish, or --urgent to evict them", r.verb(), node)
-			}
 		}
 		all = append(all, o)
 	}
+	r.extendPlan(all, now)
+	for _, o := range all {
+		if err := r.validate(o); err != nil {
+			return nil, session.Usagef("nothing was changed, because on node %s, %v", o.wanted.Spec.NodeName, err)
+		}
+	}
 	return all, nil
+}
+
+func (r *request) validate(o order) error {
+	switch err := validateDates(&o.wanted.Spec); {
+	case err != nil && o.kept != "":
+		return fmt.Errorf("%w; that node keeps %s, so change that first, and name only that node", err, o.kept)
+	case err != nil:
+		return fmt.Errorf("%w; the request already has one of these dates, so give both, or set one to %q", err, noDate)
+	case !r.urgent && o.endsProtection():
+		return fmt.Errorf("the %s is urgent, and would evict its jobs now; add --when-idle to let them finish, or --urgent to evict them", r.verb())
+	}
+	return nil
+}
+
+// endsProtection reports whether the order makes a request evict jobs that it has waited for.
+func (o order) endsProtection() bool {
+	return o.earlier != nil && maintenance.RankOf(o.earlier) != planner.RankNow && maintenance.RankOf(o.wanted) == planner.RankNow
+}
+
+// extendPlan gives the new requests of a repeated command what it leaves out and the others have: --when-idle, and the dates that are
+// still to come. Otherwise a command that only moves a date would cordon a busy node that has joined since.
+func (r *request) extendPlan(orders []order, now time.Time) {
+	at := slices.IndexFunc(orders, func(o order) bool {
+		return o.earlier != nil && o.earlier.Spec.Bulk && !maintenance.Acted(o.earlier) && ownDates(o.earlier).Len() == 0
+	})
+	if at < 0 {
+		return
+	}
+	plan := &orders[at].wanted.Spec
+	for _, o := range orders {
+		if o.earlier != nil {
+			continue
+		}
+		o.wanted.Spec.WhenIdle = plan.WhenIdle
+		for i, d := range r.fieldsOf(&o.wanted.Spec) {
+			if common := *r.fieldsOf(plan)[i].field; !d.value.given && common != nil && common.After(now) {
+				*d.field = common
+			}
+		}
+	}
 }
 
 // namesPlan reports whether any flag states when the work happens.
@@ -69,7 +110,7 @@ func (r *request) change(earlier *fettlev1alpha1.Maintenance, now time.Time) ord
 		case d.value.at.Equal(*d.field):
 		case r.bulk && own.Has(d.flag):
 			o.kept = text.Join(" and ", o.kept, "--"+d.flag+" "+cmp.Or(formatDate(*d.field), noDate))
-		case hasPassed && d.value.at != nil && r.notBefore.at == nil: // the same weekday or duration now means a later time
+		case hasPassed && r.bulk && d.value.moves && r.notBefore.at == nil: // a repeat for a node that was left out must not postpone the others
 			o.overdue = true
 			continue
 		default:
@@ -85,6 +126,12 @@ func (r *request) change(earlier *fettlev1alpha1.Maintenance, now time.Time) ord
 	}
 	if r.urgent {
 		spec.Urgency = fettlev1alpha1.UrgencyUrgent
+	}
+	if r.bulk && own.Has(evictAfterFlag) && spec.EvictAfter == nil && r.urgent && o.kept == "" { // its jobs are spared without a limit
+		o.kept = "--" + evictAfterFlag + " " + noDate
+	}
+	if r.bulk && own.Has(evictAfterFlag) && o.endsProtection() {
+		spec.Urgency, spec.WhenIdle = earlier.Spec.Urgency, earlier.Spec.WhenIdle
 	}
 	if r.namesOnlyNode() { // with another date, it stays one of many, and halts with them
 		spec.Bulk = false
@@ -179,7 +226,7 @@ func (r *request) submit(ctx context.Context, t *tracker, o order) error {
 	switch e, _ := o.compare(); {
 	case len(e.spec)+len(e.annotations) > 0:
 		return t.patch(ctx, o.earlier, "", e, "")
-	case maintenance.Acted(o.earlier) && r.describeDates() != "":
+	case maintenance.Acted(o.earlier) && r.namesPlan():
 		t.add(o.earlier, "has begun already, so the times do not apply")
 	default:
 		t.add(o.earlier, e.result)

@@ -12,7 +12,8 @@ import (
 )
 
 func TestRepeatedRequestChangesOnlyWhatItNames(t *testing.T) {
-	day := func(n int) date { return date{new(metav1.Date(2030, 1, n, 0, 0, 0, 0, time.UTC)), true} }
+	day := func(n int) date { return date{at: new(metav1.Date(2030, 1, n, 0, 0, 0, 0, time.UTC)), given: true} }
+	weekday := date{at: day(8).at, given: true, moves: true}
 	none := date{given: true}
 	const (
 		starts = `spec: {notBefore: "2030-01-03T00:00:00Z"}`
@@ -44,7 +45,9 @@ func TestRepeatedRequestChangesOnlyWhatItNames(t *testing.T) {
 		"only urgent ends protection": {parts{evicts, urgent}, request{dates: dates{evictAfter: none}}, "would evict its jobs now"},
 		"the merged dates are wrong":  {parts{starts, evicts}, request{dates: dates{notBefore: day(6)}}, "must not be earlier"},
 		"it has begun":                {parts{active, acted}, request{bulk: true, dates: dates{notBefore: day(4)}}, `{}`},
-		"a date that has passed":      {parts{passed, bulk}, request{bulk: true, dates: dates{evictAfter: day(8)}}, `{}`},
+		"a date that has passed":      {parts{passed, bulk}, request{bulk: true, dates: dates{evictAfter: weekday}}, `{}`},
+		"a date moves it":             {parts{passed, bulk}, request{bulk: true, dates: dates{evictAfter: day(8)}}, `{"evictAfter":"2030-01-08T00:00:00Z"}`},
+		"so does one node":            {parts{passed, bulk}, request{dates: dates{evictAfter: weekday}}, `{"evictAfter":"2030-01-08T00:00:00Z"} evict-after`},
 		"a visit that was missed":     {parts{passed}, request{dates: dates{notBefore: day(7), evictAfter: day(8)}}, `{"evictAfter":"2030-01-08T00:00:00Z","notBefore":"2030-01-07T00:00:00Z"}`},
 
 		"one node without dates":      {parts{bulk, evicts}, request{}, `{"bulk":false} `},
@@ -53,6 +56,8 @@ func TestRepeatedRequestChangesOnlyWhatItNames(t *testing.T) {
 		"a pool moves its date":       {parts{bulk, evicts}, request{bulk: true, dates: dates{evictAfter: day(4)}}, `{"evictAfter":"2030-01-04T00:00:00Z"}`},
 		"a pool keeps an own date":    {parts{bulk, evicts, spared}, request{bulk: true, dates: dates{notBefore: day(3), evictAfter: day(4)}}, `{"notBefore":"2030-01-03T00:00:00Z"}`},
 		"also one without the mark":   {parts{evicts}, request{bulk: true, dates: dates{notBefore: day(3), evictAfter: day(4)}}, `{"notBefore":"2030-01-03T00:00:00Z"} evict-after`},
+		"also without any date":       {parts{bulk, spared}, request{bulk: true, urgent: true}, `{}`},
+		"an own date in the way":      {parts{bulk, evicts, spared}, request{bulk: true, dates: dates{notBefore: day(6), evictAfter: day(7)}}, "name only that node"},
 		"also an urgent pool":         {parts{bulk, evicts, idle, spared}, request{bulk: true, urgent: true}, `{"urgency":"Urgent"}`},
 	} {
 		r := test.request

@@ -184,12 +184,14 @@ func (r *request) run(ctx context.Context, s *session.Session) error {
 // skipDone warns of the nodes on which the same request has succeeded, and returns the nodes that get a request.
 func (r *request) skipDone(s *session.Session, existing []fettlev1alpha1.Maintenance, nodes []string) []string {
 	ended := map[string]time.Time{}
+	leavesOut := r.bulk
 	for i := range existing {
 		m := &existing[i]
 		isSame := m.Spec.Reason == r.reason && r.hasStepOf(m)
 		succeeded := m.Finished() && m.Status.Phase == fettlev1alpha1.MaintenanceSucceeded
 		if node := m.Spec.NodeName; isSame && succeeded && slices.Contains(nodes, node) && m.Status.EndTime.After(ended[node]) {
 			ended[node] = m.Status.EndTime.Local()
+			leavesOut = leavesOut || m.Spec.Bulk && r.evictAfter.given // it was meant to spare a job, and comes too late
 		}
 	}
 	if len(ended) == 0 {
@@ -201,7 +203,7 @@ func (r *request) skipDone(s *session.Session, existing []fettlev1alpha1.Mainten
 		when = "between " + formatMoment(times[0]) + " and " + formatMoment(last)
 	}
 	done := operate.DescribeNodes(slices.Sorted(maps.Keys(ended)))
-	if !r.bulk {
+	if !leavesOut {
 		s.Warnf("a %s for this reason has already succeeded on %s %s, and is repeated", r.verb(), done, when)
 		return nodes
 	}

@@ -308,7 +308,7 @@ func (t *tracker) printHints() {
 	if slices.ContainsFunc(t.entries, func(e *entry) bool {
 		return e.Status.WaitingFor != nil && e.Status.WaitingFor.Reason == string(planner.WindowClosed)
 	}) {
-		t.printf("If it cannot wait for the window, repeat the command with --urgent.")
+		t.printf("If it cannot wait for the window, repeat the command with --urgent. Without dates and --when-idle, that evicts the jobs now.")
 	}
 	next := []string{"status"}
 	if len(t.entries) == 1 {

@@ -32,18 +32,29 @@ func (t *Ticket) addHold(history []*fettlev1alpha1.Maintenance) {
 	m := history[at]
 	t.Hold = &Hold{m.Name, m.Spec.Reason, fleet.TimeOf(cmp.Or(m.Status.CloseTime, m.Status.StartTime))}
 	t.DrainCommand = ""
+	if t.ID == "" { // the technician may have switched the node off
+		t.Tasks = slices.DeleteFunc(t.Tasks, func(task Task) bool { return task.Reason == string(fleet.NotReady) })
+	}
 	if maintenance.IsOnHold(m) {
 		t.WaitsFor = cmp.Or(t.WaitsFor, awaitsTechnician)
 	}
 	t.WaitsFor = cmp.Or(t.WaitsFor, awaitsPods)
 }
 
-// nodesOnHold returns the tickets of the nodes that a hold has taken and that are not listed yet, the longest wait first.
-func nodesOnHold(o *fleet.Objects, listed map[string]bool, hints fleet.Hints) (held []Ticket) {
+// heldNodes returns the nodes that a hold has taken, and that are not listed yet.
+func heldNodes(o *fleet.Objects, listed map[string]bool) (names []string) {
 	for i := range o.Nodes {
 		if node := o.Nodes[i].Name; !listed[node] && slices.ContainsFunc(o.HistoryOf(node), hasTakenNode) {
-			held = append(held, Of(o, node, "", hints))
+			names = append(names, node)
 		}
+	}
+	return names
+}
+
+// ticketsOfHolds returns the tickets of the heldNodes, the longest wait first.
+func ticketsOfHolds(o *fleet.Objects, listed map[string]bool, hints fleet.Hints) (held []Ticket) {
+	for _, node := range heldNodes(o, listed) {
+		held = append(held, Of(o, node, "", hints))
 	}
 	held = slices.DeleteFunc(held, func(t Ticket) bool { return t.Hold == nil }) // the ticket is about an earlier Node
 	slices.SortStableFunc(held, func(a, b Ticket) int { return a.Hold.Since.Compare(b.Hold.Since) })
@@ -80,6 +91,14 @@ func (t *Ticket) addPlannedHold(history []*fettlev1alpha1.Maintenance) {
 	})
 	t.PlannedHold = &PlannedHold{m.Name, m.Spec.Reason, fleet.TimeOf(m.Spec.NotBefore), fleet.TimeOf(m.Spec.EvictAfter)}
 	t.DrainCommand = ""
+}
+
+// Describe returns the reason and the dates, or "" if h is nil.
+func (h *PlannedHold) Describe() string {
+	if h == nil {
+		return ""
+	}
+	return h.Reason + "; " + h.Dates()
 }
 
 // Dates describes the dates, or returns "" if h is nil.

@@ -68,8 +68,15 @@ func ListTickets(o *fleet.Objects) []ticket.Ticket {
 	return ticket.List(ticket.Fleet{Nodes: o.Nodes, Hosts: o.Hosts, History: fleet.History(o.Maintenances)}, o.Now)
 }
 
-// Count returns the number of Tickets.
-func Count(o *fleet.Objects) int { return len(ticket.OnePerRack(ListTickets(o))) }
+// Count returns the length of Listing.All.
+func Count(o *fleet.Objects) int {
+	all := ListTickets(o)
+	listed := map[string]bool{}
+	for _, t := range all {
+		listed[t.Node] = true
+	}
+	return len(ticket.OnePerRack(all)) + len(heldNodes(o, listed))
+}
 
 // RackTicketOf returns the ticket of a rack that includes a node, or nil. o must have all nodes.
 func RackTicketOf(o *fleet.Objects, node string, hints fleet.Hints) *RackTicket {

@@ -189,7 +189,7 @@ func List(o *fleet.Objects, hints fleet.Hints) Listing {
 		}
 		all.Tickets = append(all.Tickets, entry)
 	}
-	all.OnHold = append(all.OnHold, nodesOnHold(o, listed, hints)...)
+	all.OnHold = append(all.OnHold, ticketsOfHolds(o, listed, hints)...)
 	faulty := map[types.UID]bool{}
 	for i := range o.Hosts {
 		host := &o.Hosts[i]

@@ -110,7 +110,7 @@ func (t *Ticket) HostFacts() []fleet.Fact {
 		{Label: "Ticket ID", Text: t.ID},
 		{Label: "Rack", Text: t.RackName},
 		{Label: "On hold for", Text: t.Hold.Describe()},
-		{Label: "Planned hold", Text: t.PlannedHold.Dates()},
+		{Label: "Planned hold", Text: t.PlannedHold.Describe()},
 		{Label: "Provider ID", Text: t.ProviderID},
 		{Label: "System", Text: strings.TrimSpace(t.System.Vendor + " " + t.System.Model)},
 		{Label: "System serial", Text: cmp.Or(t.System.Serial, "unknown")},
