@@ -43,8 +43,14 @@ func (t *Ticket) addHold(history []*fettlev1alpha1.Maintenance) {
 
 // heldNodes returns the nodes that a hold has taken, and that are not listed yet.
 func heldNodes(o *fleet.Objects, listed map[string]bool) (names []string) {
+	held := map[string]bool{}
+	for i := range o.Maintenances {
+		if m := &o.Maintenances[i]; hasTakenNode(m) {
+			held[m.Spec.NodeName] = true
+		}
+	}
 	for i := range o.Nodes {
-		if node := o.Nodes[i].Name; !listed[node] && slices.ContainsFunc(o.HistoryOf(node), hasTakenNode) {
+		if node := o.Nodes[i].Name; held[node] && !listed[node] {
 			names = append(names, node)
 		}
 	}
