@@ -41,6 +41,9 @@ func (s *since) parse(now time.Time) (time.Time, error) {
 
 // from returns the start of the period, or zero if there is no limit.
 func (s *since) from(now time.Time) time.Time {
-	start, _ := s.parse(now) // only the empty text is invalid by now
+	start, err := s.parse(now)
+	if err != nil { // only the empty text is invalid by now
+		return time.Time{}
+	}
 	return start.In(now.Location())
 }

@@ -26,6 +26,13 @@ func TestSince(t *testing.T) {
 	}
 }
 
+func TestHistoryOfTheFleetCovers31DaysByDefault(t *testing.T) {
+	now := time.Date(2020, 3, 2, 0, 0, 0, 0, time.FixedZone("CET", 3600))
+	if r := history.OfFleet(&fleet.Objects{Now: now}, new(since).from(now)); now.Sub(r.From) != 31*24*time.Hour {
+		t.Errorf("the period starts at %s", r.From)
+	}
+}
+
 func TestOnlyACompleteSumIsATotal(t *testing.T) {
 	for _, complete := range []bool{true, false} {
 		var out strings.Builder
