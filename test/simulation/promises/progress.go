@@ -209,11 +209,14 @@ func (s *state) staysFirst(w work, node string) bool {
 	return s.goesFirst(w, node) && (!s.blocked(w) || justStarted || mayBeBooting)
 }
 
-// excusesRepair reports whether a person, a failed rollout, a mostly closed pool or a restore has stopped a repair.
+// excusesRepair reports whether a person, a failed rollout, a mostly closed pool, a freeze or a restore has stopped a repair.
 func (s *state) excusesRepair(m *fettlev1alpha1.Maintenance) bool {
 	reasons := []string{"RolloutFailed", "CordonedByOthers"}
 	if s.runsJob(m.Spec.NodeName) {
 		reasons = append(reasons, "TooManyOutOfService")
+	}
+	if letsJobsFinish := m.Spec.WhenIdle || finishesJobs(repairedFault(m)); letsJobsFinish && s.frozen(s.at) {
+		reasons = append(reasons, "WindowClosed")
 	}
 	if s.at.Sub(m.CreationTimestamp.Time) < policyRestoreTime {
 		reasons = append(reasons, "PolicyPaused")
