@@ -59,7 +59,7 @@ func remainingPod(h *history, w work, reboots bool) string {
 }
 
 func mayStay(h *history, w work, pod *corev1.Pod, reboots bool) bool {
-	tolerant := len(pod.Spec.Tolerations) > 0
+	bypassesCordon := len(pod.Spec.Tolerations) > 0 || IsStorage(pod)
 	system := pod.Namespace == metav1.NamespaceSystem
 	alone := func(s *state) bool {
 		return !anyOf(s.nodes, func(n *corev1.Node) bool { return n.Name != w.node && TakesPods(n) })
@@ -67,7 +67,7 @@ func mayStay(h *history, w work, pod *corev1.Pod, reboots bool) bool {
 	switch {
 	case isOwnedBy(pod, "DaemonSet"):
 		return true
-	case tolerant && !pod.CreationTimestamp.Time.Before(w.started): // a replacement
+	case bypassesCordon && !pod.CreationTimestamp.Time.Before(w.started): // a replacement
 		return true
 	case system && h.ever(w.started.Add(-lag), alone):
 		return true

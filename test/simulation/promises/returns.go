@@ -25,7 +25,7 @@ func (returns) observe(h *history, e event, fail failFunc) {
 		waits := func(s *state) bool {
 			then := s.maintenances[name]
 			free := s.foreignWork(node) == "" && !s.hasWork(node, hasSteps) && !s.mayBeStopped()
-			return then != nil && then.Quarantines() && free && s.isSound(node)
+			return then != nil && then.Quarantines() && free && s.isSound(node) && !s.delaysTest(then)
 		}
 		switch {
 		case !h.lasted(patience+maxSoak+machine.CheckTime, waits):
@@ -62,4 +62,13 @@ func (s *state) bootedLate(m *fettlev1alpha1.Maintenance) bool {
 	last := m.Status.Attempts[len(m.Status.Attempts)-1]
 	timedOut := last.Action == fettlev1alpha1.StepReboot && last.ActionTime != nil && last.Result == fettlev1alpha1.AttemptTimedOut
 	return timedOut && s.machines[m.Spec.NodeName].TaskEnded.After(m.Status.EndTime.Add(lag))
+}
+
+// delaysTest reports whether the test of a quarantined node waits for a policy that is paused or in dry run.
+func (s *state) delaysTest(m *fettlev1alpha1.Maintenance) bool {
+	if m.Spec.Repair == nil || m.Status.WaitingFor == nil || m.Status.WaitingFor.Reason != "PolicyPaused" {
+		return false
+	}
+	policy := s.repairPolicies[m.Spec.Repair.Policy]
+	return policy != nil && (policy.Spec.Paused || policy.Spec.Mode == fettlev1alpha1.RepairDryRun)
 }
