@@ -15,7 +15,7 @@ const maxMissedSeries = 1000
 var missedRequests = &metric{
 	name: "fettle_missed_request", kind: gauge, labels: []string{"node", "request", "cause"}, read: readMissedRequests,
 	help: fmt.Sprintf("1 for each request that `kubectl fettle status` lists because it waits after its evictAfter or has expired, up to %d. "+
-		"request is its reason. cause is Expired, or the reason in status.waitingFor.", maxMissedSeries),
+		"request is its reason. cause is Expired, or the reason in status.waitingFor, such as WindowClosed or Halted.", maxMissedSeries),
 }
 
 func findMissed(nodes []corev1.Node, all []*fettlev1alpha1.Maintenance, now time.Time) []requests.Miss {
