@@ -13,7 +13,7 @@ import (
 // recently is how long a request that has not run stays in view.
 const recently = 7 * 24 * time.Hour
 
-// Expired returns the requests for a node that have recently expired, and whose work is still missing: nobody has repeated them, and
+// Expired returns the requests for a node that have recently expired, and whose work is still missing: they have not been repeated, and
 // for a reboot, the node has not booted since. history is that of the node, from oldest to newest.
 func Expired(node *corev1.Node, history []*fettlev1alpha1.Maintenance, now time.Time) (expired []*fettlev1alpha1.Maintenance) {
 	for i, m := range history {

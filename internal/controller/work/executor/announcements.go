@@ -24,7 +24,7 @@ func announcementPeriod(node string) time.Duration {
 	return shortest + time.Duration(crc32.ChecksumIEEE([]byte(node)))*time.Second%spread
 }
 
-// announcement is what the owners of a node's jobs were last told.
+// announcement is the planned eviction in the last event for a node's jobs.
 type announcement struct {
 	// requests are those that plan an eviction.
 	requests []*fettlev1alpha1.Maintenance
