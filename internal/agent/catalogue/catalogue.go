@@ -60,7 +60,7 @@ func Build(checks []config.Check, env probes.Env) ([]scheduler.Check, []health.C
 		scheduled = append(scheduled, scheduler.Check{
 			Name: c.Settings.Name, Probe: buildProbe(c, env), Definition: states[len(scheduled)].Definition,
 			Interval: c.Settings.Interval, Timeout: c.Settings.Timeout, FailureSpacing: c.Kind.FailureSpacing,
-			PollWhileFatal: c.Kind.PollWhileFatal, NeverSkip: c.Kind.NeverSkip, Group: groupOf(c),
+			PollWhileFatal: c.Kind.PollWhileFatal, NeverSkip: c.Kind.NeverSkip, Group: groupOf(c), CommandRuns: commandRuns(c),
 		})
 	}
 	env.NamedStorage.Set(named)
@@ -107,6 +107,14 @@ func buildProbe(c config.Check, env probes.Env) probes.Probe {
 		}
 		return probes.ResultFor(probes.Common, probes.ReasonHostRootInvalid, "%s is not the root of a host: it has no /etc and no files in /proc, /sys or /dev", env.Host.Path("/"))
 	})
+}
+
+// commandRuns returns the value of scheduler.Check.CommandRuns.
+func commandRuns(c config.Check) int {
+	if c.Kind.Name != custom.Exec.Name {
+		return 0
+	}
+	return max(c.Settings.Thresholds().Success, 1)
 }
 
 // needsHostRoot is false for checks that the user defines, for checks of the agent itself, and for those that examine the

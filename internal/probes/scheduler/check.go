@@ -26,6 +26,9 @@ type Check struct {
 	FailureSpacing time.Duration
 	PollWhileFatal bool
 	NeverSkip      bool
+	// CommandRuns is positive if the probe runs a user's command, which waits for its turn. It is the number of runs that the check
+	// needs to pass.
+	CommandRuns int
 	// Group is empty, or shared by checks that often fail together. See Scheduler.TriggerGroup.
 	Group string
 }
@@ -36,13 +39,15 @@ type Outcome struct {
 	health.Result
 }
 
-// RunOnce runs all checks once, concurrently, and returns the outcomes in the order of checks. It returns shortly after
-// the longest timeout at the latest: a hung run is abandoned and reported as CheckTimedOut.
+// RunOnce runs all checks once, concurrently, and returns the outcomes in the order of checks. A hung run is
+// abandoned shortly after its timeout, and reported as CheckTimedOut.
 func RunOnce(ctx context.Context, checks []Check, log *slog.Logger) []Outcome {
 	outcomes := make([]Outcome, len(checks))
+	turns := newTurns(checks)
 	var wg sync.WaitGroup
 	for i, c := range checks {
 		wg.Go(func() {
+			defer turns.take(ctx, c)()
 			outcomes[i] = Outcome{Name: c.Name, Result: c.runOnce(ctx, log)}
 		})
 	}
@@ -52,8 +57,6 @@ func RunOnce(ctx context.Context, checks []Check, log *slog.Logger) []Outcome {
 
 func (c Check) runOnce(ctx context.Context, log *slog.Logger) health.Result {
 	finished := make(chan health.Result, 1)
-	ctx, cancel := context.WithTimeout(ctx, c.Timeout)
-	defer cancel()
 	go func() { finished <- c.run(ctx, log) }()
 	hung := time.NewTimer(c.hangTimeout())
 	defer hung.Stop()
@@ -76,7 +79,7 @@ func (c Check) timedOut() health.Result {
 	return health.Result{Verdict: health.Unknown, Reason: health.ReasonTimeout, Message: fmt.Sprintf("no result within %s", c.Timeout)}
 }
 
-// run calls the probe. It converts a panic to an Unknown result and logs the stack trace.
+// run calls the probe, with the check's timeout. It converts a panic to an Unknown result and logs the stack trace.
 func (c Check) run(ctx context.Context, log *slog.Logger) (r health.Result) {
 	defer func() {
 		if p := recover(); p != nil {
@@ -84,6 +87,8 @@ func (c Check) run(ctx context.Context, log *slog.Logger) (r health.Result) {
 			r = health.Result{Verdict: health.Unknown, Reason: health.ReasonPanicked, Message: "the check panicked; see the agent's log for the stack trace"}
 		}
 	}()
+	ctx, cancel := context.WithTimeout(ctx, c.Timeout)
+	defer cancel()
 	r = c.Probe.Run(ctx)
 	// A socket's deadline can expire just before the context's.
 	if deadline, ok := ctx.Deadline(); ok && r.Verdict != health.OK && !time.Now().Before(deadline) {

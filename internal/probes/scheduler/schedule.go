@@ -40,6 +40,7 @@ type Scheduler struct {
 	seed    string
 	plans   []*plan
 	removed map[string]*plan // removed checks whose run has not returned, by name
+	turns   *turns
 	observe Observe
 	log     *slog.Logger
 
@@ -85,7 +86,7 @@ type runResult struct {
 // positive.
 func New(checks []Check, seed string, observe Observe, log *slog.Logger) *Scheduler {
 	s := &Scheduler{
-		seed: seed, observe: observe, log: log, removed: map[string]*plan{},
+		seed: seed, observe: observe, log: log, removed: map[string]*plan{}, turns: newTurns(checks),
 		wakeup: make(chan struct{}, 1), results: make(chan runResult), done: make(chan struct{}),
 	}
 	for _, c := range checks {
@@ -244,6 +245,7 @@ func (s *Scheduler) advance(ctx context.Context, p *plan, now time.Time) time.Ti
 	if p.deadline.IsZero() && !now.Before(p.due) {
 		p.deadline = now.Add(p.hangTimeout())
 		if free {
+			p.deadline = p.deadline.Add(p.longestWait())
 			s.startRun(ctx, p, now)
 		}
 	}
@@ -280,14 +282,17 @@ func (s *Scheduler) report(p *plan, r health.Result, took time.Duration, now tim
 }
 
 func (s *Scheduler) startRun(ctx context.Context, p *plan, now time.Time) {
-	runCtx, cancel := context.WithTimeout(ctx, p.Timeout)
+	runCtx, cancel := context.WithCancel(ctx)
 	p.running, p.cancel, p.lastStart = true, cancel, now
 	p.triggered.Store(false) // this run may miss later changes, so they need a new trigger
 	c := p.Check             // copy, because the plan may be updated during the run
 	go func() {
+		endTurn := s.turns.take(runCtx, c)
+		start := time.Now()
 		r := c.run(runCtx, s.log)
+		endTurn()
 		select {
-		case s.results <- runResult{plan: p, result: r, took: time.Since(now)}:
+		case s.results <- runResult{plan: p, result: r, took: time.Since(start)}:
 		case <-s.done:
 		}
 	}()
