@@ -16,13 +16,15 @@ type boot struct {
 	id string
 	// startedAt is the boot time on the engine's clock, or zero if unknown.
 	startedAt time.Time
+	// wallStart is the boot time on the wall clock that the engine's times refer to. It has no monotonic reading.
+	wallStart time.Time
 }
 
 func bootAt(b Boot, at time.Time) boot {
 	if b.Age == 0 {
 		return boot{id: b.ID}
 	}
-	return boot{id: b.ID, startedAt: at.Add(-b.Age)}
+	return boot{id: b.ID, startedAt: at.Add(-b.Age), wallStart: wallTime(at.Add(-b.Age))}
 }
 
 // ageAt returns the age of the boot at t, or zero if it is unknown.

@@ -11,9 +11,12 @@ const AggregateType = "fettle.dev/Healthy"
 // Engine tracks the state of every check and derives the host's conditions. It is not safe for concurrent use: one
 // goroutine must observe and report.
 //
-// All times must come from one clock and must not go backwards. Use times with a monotonic reading.
+// All times must come from one clock and must not go backwards. Use times with a monotonic reading. The engine then notices a
+// step of the wall clock, and moves its earlier times along.
 type Engine struct {
 	boot boot
+	// clockStep is the latest step of the wall clock, or nil.
+	clockStep *ClockStep
 
 	checks []Check
 	index  map[string]int // check name to index
@@ -59,6 +62,7 @@ func (e *Engine) configure(checks []Check) {
 // its new thresholds and rules. Any other check starts as pending, and removed checks are dropped. It returns the
 // latched faults that the change discards.
 func (e *Engine) Reconfigure(checks []Check, at time.Time) (lost []LostLatch) {
+	e.followClock(at)
 	was, index, states := e.checks, e.index, e.trackers
 	e.configure(checks)
 	for j, s := range states {
@@ -96,6 +100,7 @@ func (e *Engine) keepsLatch(name, condition, definition string) bool {
 // Reset discards all runs. Every check is pending until it is decided again, except that a latched or held fatal or
 // unknown verdict is still reported.
 func (e *Engine) Reset(at time.Time) {
+	e.followClock(at)
 	for i := range e.trackers {
 		e.trackers[i].reset(&e.checks[i], at)
 	}
@@ -110,6 +115,7 @@ func (e *Engine) Observe(name string, r Result, at time.Time) (changed bool) {
 	if !ok {
 		return false
 	}
+	e.followClock(at)
 	var counted Result
 	if s := &e.trackers[i]; s.gate != gateBlocked {
 		counted = e.record.Filter(&e.checks[i], r, at)
@@ -120,7 +126,10 @@ func (e *Engine) Observe(name string, r Result, at time.Time) (changed bool) {
 }
 
 // Tick applies time-based changes, such as expired holds and stale verdicts. Call it at NextTick.
-func (e *Engine) Tick(at time.Time) (changed bool) { return e.settle(at) }
+func (e *Engine) Tick(at time.Time) (changed bool) {
+	e.followClock(at)
+	return e.settle(at)
+}
 
 // NextTick returns the next time at which Tick may change something without a new result. It returns false if there is
 // none.
@@ -181,7 +190,7 @@ func (e *Engine) Unsettled(name string) bool {
 
 // Report returns the current health of the host. The result shares no memory with the engine.
 func (e *Engine) Report() Report {
-	report := Report{Decided: true, Checks: slices.Clone(e.view), Summary: e.summary, Faults: e.record.List()}
+	report := Report{Decided: true, Checks: slices.Clone(e.view), Summary: e.summary, Faults: e.record.List(), ClockStep: e.clockStep}
 	report.FaultsSince = e.record.Since(len(report.Faults))
 	report.Conditions, report.Pending = e.conditions()
 	for i, s := range e.view {

@@ -72,6 +72,7 @@ func (e *Engine) observation(i int, state CheckState) Observation {
 
 // SetHardware calls Record.SetHardware, and reports whether Report changed.
 func (e *Engine) SetHardware(hardware *fettlev1alpha1.HostHardware, at time.Time) (changed bool) {
+	e.followClock(at)
 	e.record.SetHardware(hardware, at)
 	e.applySilences(at) // a silence can name a serial number that was not known
 	return e.settle(at)
@@ -85,6 +86,7 @@ func (e *Engine) ExpectPods() { e.record.queriesPods = true }
 
 // NotePods calls Record.NotePods for each part, and reports whether Report may have changed.
 func (e *Engine) NotePods(found GPUPods, at time.Time) (changed bool) {
+	e.followClock(at)
 	e.record.update(func(f *Fault) {
 		f.isQueried = f.isQueried || f.takesPods() && slices.Contains(found.Queried, GPUFault{Check: f.Check, Reason: f.Reason, Part: f.Part})
 	})
@@ -96,6 +98,7 @@ func (e *Engine) NotePods(found GPUPods, at time.Time) (changed bool) {
 
 // Release calls Record.Release. A check that reports a released fault from its own memory needs new runs.
 func (e *Engine) Release(selected func(fettlev1alpha1.HostFault) bool, at time.Time) []fettlev1alpha1.HostFault {
+	e.followClock(at)
 	ended := e.record.Release(selected, at)
 	for _, f := range ended {
 		if i, configured := e.index[f.Check]; configured && e.trackers[i].runs.Settled().Remembered {
@@ -114,6 +117,13 @@ func (e *Engine) restoreRecord(snapshot Snapshot, at time.Time) {
 	e.record.bootID = snapshot.BootID
 	e.record.since = snapshot.FaultsSince
 	e.record.silences = snapshot.Silences
+	if snapshot.BootID == e.boot.id && !snapshot.BootTime.IsZero() { // the clock can have been set while no agent ran
+		e.boot.wallStart = snapshot.BootTime
+		if step := e.boot.takeStep(at); step != nil {
+			e.clockStep = step
+			e.record.follow(step)
+		}
+	}
 	for _, saved := range snapshot.Checks {
 		i, configured := e.index[saved.Check]
 		if !configured || len(snapshot.Faults) > 0 {

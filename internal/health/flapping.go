@@ -145,6 +145,7 @@ func (e *Engine) ExpectRecovery(reboot bool, at time.Time) {
 }
 
 func (e *Engine) clearFlapping(selected func(*Check) bool, at time.Time) (cleared []string) {
+	e.followClock(at)
 	for i := range e.checks {
 		if !selected(&e.checks[i]) {
 			continue

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"pgregory.net/rapid"
 
 	"github.com/fettle-dev/fettle/internal/health"
@@ -365,6 +366,16 @@ func shiftBack(r health.Report, by time.Duration) health.Report {
 		r.Conditions[i].Message = backInText(r.Conditions[i].Message)
 	}
 	back(&r.Summary.Since)
-	r.Faults = nil // the record keeps the times that the clock showed
+	back(&r.FaultsSince)
+	for i := range r.Faults {
+		f := &r.Faults[i]
+		back(&f.Start.Time)
+		for _, at := range []**metav1.Time{&f.FirstStart, &f.FaultySince, &f.End} {
+			if *at != nil {
+				*at = &metav1.Time{Time: (*at).Add(-by)}
+			}
+		}
+	}
+	r.ClockStep = nil
 	return r
 }

@@ -13,6 +13,7 @@ func (e *Engine) SetSilences(silences []fettlev1alpha1.SilencedFault, at time.Ti
 	if !e.record.SetSilences(silences) {
 		return false
 	}
+	e.followClock(at)
 	e.applySilences(at)
 	e.settle(at)
 	return true

@@ -13,9 +13,11 @@ import (
 // also omits the time of the last run, so that a host on which nothing changes causes no writes.
 type Snapshot struct {
 	// BootID identifies the boot in which the snapshot was taken.
-	BootID string       `json:"bootID"`
-	Checks []SavedCheck `json:"checks,omitempty"`
-	Faults []Fault      `json:"faults,omitempty"`
+	BootID string `json:"bootID"`
+	// BootTime is when that boot began, by the wall clock that the other times refer to. It is zero if unknown.
+	BootTime time.Time    `json:"bootTime,omitzero"`
+	Checks   []SavedCheck `json:"checks,omitempty"`
+	Faults   []Fault      `json:"faults,omitempty"`
 	// FaultsSince is since when Faults is complete.
 	FaultsSince time.Time `json:"faultsSince,omitzero"`
 	// Silences are those of the cluster. After a reboot, the checks run before the API server is reachable.
@@ -125,7 +127,10 @@ func (e *Engine) Revision() uint64 { return e.revision }
 
 // Snapshot returns the state to pass to Restore in the next process. The result shares no memory with the engine.
 func (e *Engine) Snapshot() Snapshot {
-	snapshot := Snapshot{BootID: e.boot.id, Faults: slices.Clone(e.record.faults), FaultsSince: e.record.since, Silences: slices.Clone(e.record.silences)}
+	snapshot := Snapshot{
+		BootID: e.boot.id, BootTime: e.boot.wallStart,
+		Faults: slices.Clone(e.record.faults), FaultsSince: e.record.since, Silences: slices.Clone(e.record.silences),
+	}
 	for i, c := range e.checks {
 		if r, ok := e.trackers[i].save(c, e.boot); ok {
 			snapshot.Checks = append(snapshot.Checks, r)

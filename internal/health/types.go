@@ -203,6 +203,8 @@ type Report struct {
 	Faults []fettlev1alpha1.HostFault
 	// FaultsSince is the result of Record.Since.
 	FaultsSince time.Time
+	// ClockStep is the latest step of the wall clock, which the report's times have followed. It is nil if there was none.
+	ClockStep *ClockStep
 	// DRA and GPUTest are not set by the Engine. GPUTest is nil until a check has found an NVIDIA GPU.
 	DRA     DRA
 	GPUTest *fettlev1alpha1.HostGPUTest

@@ -137,6 +137,6 @@ func (i *inbox) take(now time.Time) (updates, time.Duration) {
 func sameReport(a, b health.Report) bool {
 	return a.Decided == b.Decided && a.Counts == b.Counts && a.Summary == b.Summary && slices.Equal(a.Shortages, b.Shortages) &&
 		slices.Equal(a.Conditions, b.Conditions) && slices.Equal(a.Pending, b.Pending) && slices.Equal(a.Checks, b.Checks) &&
-		a.GPUTest == b.GPUTest &&
+		a.GPUTest == b.GPUTest && a.ClockStep == b.ClockStep &&
 		slices.EqualFunc(a.Faults, b.Faults, fettlev1alpha1.HostFault.Equal) && a.DRA == b.DRA
 }

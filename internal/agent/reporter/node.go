@@ -29,12 +29,14 @@ type desiredConditions struct {
 	overdue bool
 	// rebooted is true if the current values of the pending types are from a previous boot.
 	rebooted bool
+	// redated has the transition times that a step of the clock has made wrong.
+	redated redatings
 }
 
 // conditions returns all of the agent's conditions to write at now, given the Node's existing ones. copied is true if
 // some were copied from existing. The write must then fail if the Node has changed.
 func (dc desiredConditions) conditions(existing []kubeclient.NodeCondition, now time.Time) (all []kubeclient.NodeCondition, copied bool) {
-	all = NodeConditions(existing, dc.decided, now)
+	all = NodeConditions(dc.redated.apply(existing), dc.decided, now)
 	for _, name := range dc.pending {
 		if c, ok := find(existing, name); ok {
 			all, copied = append(all, dc.carryOver(c, now)), true
@@ -94,7 +96,7 @@ func (dc desiredConditions) satisfiedBy(existing []kubeclient.NodeCondition, wri
 	for _, d := range dc.decided {
 		c, ok := find(existing, d.Type)
 		switch {
-		case !ok || c.Status != string(d.Status) || c.Reason != d.Reason:
+		case !ok || c.Status != string(d.Status) || c.Reason != d.Reason || dc.redated.isDue(c):
 			return false, 0
 		case c.Message == health.Normalise(d.Message):
 		default:

@@ -21,6 +21,10 @@ func (r *Reporter) fillNodeState(f *State, now time.Time) (wait time.Duration) {
 	if f.Lease == Held {
 		r.agentWritten = nil
 	}
+	if r.nodeKnown && r.report.ClockStep != r.clockStep {
+		r.clockStep = r.report.ClockStep
+		r.redated = r.redated.after(r.clockStep, r.node.Conditions)
+	}
 	w := r.desired(now)
 	types := w.types(r.node.Conditions)
 	met, wait := w.satisfiedBy(r.node.Conditions, r.messageTimes, now)
