@@ -874,6 +874,11 @@ spec:
                       maxLength: 64
                       minLength: 1
                       type: string
+                    rollback:
+                      description: rollback is true if the plan restores an earlier
+                        spec. Its files may then fill a disk beyond the kubelet's
+                        eviction threshold.
+                      type: boolean
                     sealed:
                       additionalProperties:
                         type: string

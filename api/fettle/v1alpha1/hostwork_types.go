@@ -87,6 +87,9 @@ type PlannedWork struct {
 	// +optional
 	Serial bool `json:"serial,omitempty"`
 
+	// rollback is true if the plan restores an earlier spec. Its files may then fill a disk beyond the kubelet's eviction threshold.
+	Rollback bool `json:"rollback,omitempty"`
+
 	// nodeOrder is the position of the host in the rollout, starting at 0.
 	// +optional
 	NodeOrder int32 `json:"nodeOrder,omitempty"`

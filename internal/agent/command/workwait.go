@@ -12,6 +12,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/agent/api"
 	"github.com/fettle-dev/fettle/internal/agent/work"
 	"github.com/fettle-dev/fettle/internal/agent/work/plan"
+	"github.com/fettle-dev/fettle/internal/packages/image"
 )
 
 // target is a package to wait for, or a whole NodeWright if Package is empty.
@@ -95,6 +96,18 @@ func (t target) evaluate(w api.Work) (waitState, string) {
 	return waitPending, "" // a NodeWright is done only when its status is complete
 }
 
+// lackOfSpace describes a target that waits until someone frees disk space, or returns "".
+func lackOfSpace(w api.Work, targets []target) string {
+	for _, t := range targets {
+		for _, p := range plannedPackages(*cmp.Or(findNodeWright(w, t.NodeWright), &api.NodeWright{})) {
+			if p.Reason == image.NoSpace && (t.Package == "" || t.Package == p.Name) {
+				return fmt.Sprintf("package %s %s does not fit: %s\nthe agent continues when the space is free", p.Name, p.Version, p.Message)
+			}
+		}
+	}
+	return ""
+}
+
 // reasonRefused is the reason of a NodeWright that cannot run as specified.
 const reasonRefused = string(plan.Refused)
 
@@ -142,6 +155,8 @@ const (
 	longPollTimeout = 30 * time.Second
 	// maxAgentDowntime is how long the agent may be unreachable, for example during an upgrade, before the wait fails.
 	maxAgentDowntime = 2 * time.Minute
+	// spaceGrace is how long a package may lack space before the wait fails. The agent needs a moment to notice freed space.
+	spaceGrace = 3 * time.Second
 )
 
 // waiter polls the agent's socket until the targets are done.
@@ -174,7 +189,7 @@ func (w *waiter) run(ctx context.Context) error {
 	defer tick.Stop()
 	defer w.view.end()
 	var last api.Work
-	note := ""
+	note, hadRoom := "", time.Now()
 	for {
 		select {
 		case <-ctx.Done():
@@ -199,7 +214,12 @@ func (w *waiter) run(ctx context.Context) error {
 			if v == waitFailed {
 				return waitError{why}
 			}
-		case <-tick.C:
+		case now := <-tick.C:
+			if why := lackOfSpace(last, w.targets); why == "" {
+				hadRoom = now
+			} else if now.Sub(hadRoom) >= spaceGrace {
+				return waitError{why}
+			}
 		}
 		w.view.show(last, w.targets, note, time.Now())
 	}

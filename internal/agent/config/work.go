@@ -10,6 +10,7 @@ import (
 	"k8s.io/apimachinery/pkg/api/resource"
 	"k8s.io/apimachinery/pkg/util/validation"
 
+	"github.com/fettle-dev/fettle/internal/packages/space"
 	"github.com/fettle-dev/fettle/internal/probes"
 )
 
@@ -45,7 +46,7 @@ type Images struct {
 	IgnoreSignatures bool         `key:"ignoreSignatures" doc:"run images for which CRI-O's policy.json requires a signature, which the agent cannot verify; images that it rejects stay rejected"`
 	MaxSize          probes.Bytes `key:"maxSize" doc:"maximum unpacked size of an image"`
 	MaxEntries       int          `key:"maxEntries" doc:"maximum number of files and directories in an image" min:"1"`
-	Reserve          probes.Bytes `key:"reserve" doc:"space to keep free on the file system of the state directory"`
+	Reserve          probes.Bytes `key:"reserve" doc:"space that the files of packages leave free on a file system; with the default, they also leave 15% free where the kubelet would evict pods"`
 }
 
 // Mirror is a mirror of an image registry.
@@ -90,7 +91,7 @@ func (r Recheck) Validate(report func(problem, allowed string, keys ...string)) 
 func DefaultWork() Work {
 	return Work{
 		PlanDir: "/etc/fettle/plan.d", PackageRoot: "/var/lib/skyhook", LogRoot: "/var/log/skyhook", HealthLimit: 15 * time.Minute,
-		Images:   Images{MaxSize: 20 << 30, MaxEntries: 500_000, Reserve: 512 << 20},
+		Images:   Images{MaxSize: 20 << 30, MaxEntries: 500_000, Reserve: space.DefaultReserve},
 		Defaults: PackageLimits{StageTimeout: time.Hour, Retries: 3, FailedTTL: 24 * time.Hour, GracefulShutdown: 30 * time.Second},
 	}
 }

@@ -15,12 +15,14 @@ import (
 	"github.com/fettle-dev/fettle/internal/agent/api"
 	"github.com/fettle-dev/fettle/internal/agent/work/plan"
 	"github.com/fettle-dev/fettle/internal/agent/work/plandir"
+	"github.com/fettle-dev/fettle/internal/host/hostlayout"
 	"github.com/fettle-dev/fettle/internal/host/systemd"
 	"github.com/fettle-dev/fettle/internal/nodewright"
 	"github.com/fettle-dev/fettle/internal/packages/execute"
 	"github.com/fettle-dev/fettle/internal/packages/format"
 	"github.com/fettle-dev/fettle/internal/packages/image"
 	"github.com/fettle-dev/fettle/internal/packages/runner"
+	"github.com/fettle-dev/fettle/internal/packages/space"
 	"github.com/fettle-dev/fettle/internal/statefile"
 )
 
@@ -204,6 +206,7 @@ func (s *runnerEnv) openRunner() error {
 		Environment: execute.Environment{
 			Host: o.Host, Units: o.Systemd, StateDir: o.Config.StateDir, Root: o.Config.PackageRoot, Logs: o.Config.LogRoot,
 			Registry: newRegistry(o.Config.Images, o.Host, o.Systemd, o.Version, s.cache), Boot: o.Boot, Uptime: uptime, Log: o.Log,
+			Reserve: int64(o.Config.Images.Reserve), WatchedDirs: s.watchedDirs(),
 		},
 		OnChange: func(string) { s.w.trigger() }, BeforeInterrupt: s.beforeInterrupt, OnTaskEnd: s.w.counts.record, OnTaskStart: o.OnTaskStart,
 		BeforeReboot: s.w.beforeReboot, IgnoreInhibitors: o.Config.IgnoreInhibitors, ReapplyOnReboot: o.Config.ReapplyOnReboot,
@@ -217,6 +220,22 @@ func (s *runnerEnv) openRunner() error {
 	s.w.gate.load()
 	s.runner = opened
 	return nil
+}
+
+// watchedDirs returns the value of execute.Environment.WatchedDirs. A reserve that the user has changed replaces the kubelet's thresholds.
+func (s *runnerEnv) watchedDirs() func() []string {
+	host := s.w.o.Host
+	if s.w.o.Config.Images.Reserve != space.DefaultReserve {
+		return nil
+	}
+	return func() (all []string) {
+		for _, dir := range hostlayout.ReadDirs(host).Watched() {
+			if resolved, err := host.Resolve(dir); err == nil {
+				all = append(all, host.Path(resolved))
+			}
+		}
+		return all
+	}
 }
 
 // planFile returns the name of the stored plan file, or "" if there is none. A host that has joined a cluster may still
@@ -279,7 +298,7 @@ func (s *runnerEnv) prepareSteps(ctx context.Context) stopCause {
 			return blocked(SystemdUnreachable, err)
 		}
 		s.w.reachedSystemd = true
-		limits := image.Limits{Bytes: int64(o.Config.Images.MaxSize), Entries: o.Config.Images.MaxEntries, Reserve: int64(o.Config.Images.Reserve)}
+		limits := image.Limits{Bytes: int64(o.Config.Images.MaxSize), Entries: o.Config.Images.MaxEntries}
 		store, err := image.Open(s.statePath(imagesDir), limits)
 		if err != nil {
 			return blocked(StoreUnusable, err)

@@ -15,6 +15,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/health"
 	"github.com/fettle-dev/fettle/internal/host/hostfs"
 	"github.com/fettle-dev/fettle/internal/host/systemd"
+	"github.com/fettle-dev/fettle/internal/packages/execute"
 	"github.com/fettle-dev/fettle/internal/packages/logs"
 	"github.com/fettle-dev/fettle/internal/packages/stages"
 )
@@ -129,6 +130,9 @@ func (w *Worker) Run(ctx context.Context) {
 	defer stopWork()
 	if err := (logs.Files{Host: w.o.Host, Logs: w.o.Config.LogRoot}).MakePrivate(); err != nil {
 		w.o.Log.Warn("cannot make the logs of steps private", "error", err)
+	}
+	if err := execute.ProtectPackageDirs(w.o.Host, w.o.Config.PackageRoot); err != nil {
+		w.o.Log.Warn("cannot remove the write access of other users from package directories", "error", err)
 	}
 	for ctx.Err() == nil {
 		w.applyConfig()

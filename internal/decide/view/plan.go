@@ -23,7 +23,7 @@ const maxPlanBytes = 24 << 10
 // buildBasePlan returns the part of a NodeWright's plan that is the same on every node. active holds the active configs
 // by package name. If deleting is true, the plan uninstalls every package that can be uninstalled.
 func buildBasePlan(nw *nodewrightv1alpha1.NodeWright, active map[string]map[string]string, deleting bool) fettlev1alpha1.PlannedWork {
-	work := fettlev1alpha1.PlannedWork{NodeWright: nw.Name, UID: nw.UID, Generation: nw.Generation, Serial: nw.Spec.Serial}
+	work := fettlev1alpha1.PlannedWork{NodeWright: nw.Name, UID: nw.UID, Generation: nw.Generation, Serial: nw.Spec.Serial, Rollback: isRolledBack(nw)}
 	planned := func(name string) bool {
 		p, found := nw.Spec.Packages[name]
 		return found && (!deleting || p.Uninstall != nil && p.Uninstall.Enabled)

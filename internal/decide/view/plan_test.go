@@ -47,6 +47,12 @@ func TestBuildBasePlan(t *testing.T) {
 			}
 		})
 	}
+	restored := base(func(nw *nodewrightv1alpha1.NodeWright) {
+		nw.Generation, nw.Annotations = 7, map[string]string{RestoredAnnotation: "7"}
+	})
+	if plain.Rollback || !restored.Rollback || withRevision(restored).Revision != plain.Revision {
+		t.Errorf("a rollback has the plan %+v, and the same spec otherwise %+v", restored, plain)
+	}
 	deleting := base(func(nw *nodewrightv1alpha1.NodeWright) { nw.DeletionTimestamp = &metav1.Time{} })
 	if len(deleting.Packages) != 1 || deleting.Packages[0].Desired != fettlev1alpha1.DesiredUninstalled || len(deleting.Packages[0].Spec.DependsOn) != 0 {
 		t.Errorf("got packages %+v for a deleted NodeWright, want one uninstall without dependencies", deleting.Packages)

@@ -7,6 +7,7 @@ import (
 	"github.com/Masterminds/semver/v3"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/decide/maintenance"
 	"github.com/fettle-dev/fettle/internal/decide/planner"
 )
@@ -15,8 +16,10 @@ import (
 const RestoredAnnotation = "fettle.dev/restored-generation"
 
 // IsRolledBack reports whether the current spec comes from a rollback.
-func (w *NodeWright) IsRolledBack() bool {
-	return w.Object.Annotations[RestoredAnnotation] == strconv.FormatInt(w.Object.Generation, 10)
+func (w *NodeWright) IsRolledBack() bool { return isRolledBack(w.Object) }
+
+func isRolledBack(nw *nodewrightv1alpha1.NodeWright) bool {
+	return nw.Annotations[RestoredAnnotation] == strconv.FormatInt(nw.Generation, 10)
 }
 
 // changesOwnWork reports whether a node has packages of this NodeWright that it now rolls back, removes or replaces with another version.

@@ -47,6 +47,11 @@ func (d Dirs) Data() (known, guessed []string) {
 	return absolute(append([]string{d.Kubelet, d.PodLogs}, d.Images...)), d.GuessedImages
 }
 
+// Watched returns the directories for whose file systems the kubelet evicts pods when they fill up.
+func (d Dirs) Watched() []string {
+	return absolute(slices.Concat([]string{d.Kubelet}, d.Images, d.GuessedImages))
+}
+
 // PodLogDir returns the directory in which the kubelet keeps a directory for the logs of each pod.
 func PodLogDir(host *hostfs.Root) string {
 	config, _ := ReadKubeletConfig(host) // the default applies to nearly every kubelet

@@ -2,8 +2,6 @@ package execute
 
 import (
 	"errors"
-	"fmt"
-	"hash/crc32"
 	"io"
 	"io/fs"
 	"os"
@@ -26,7 +24,7 @@ const (
 
 // copyTree copies files, directories and symlinks, and reports whether it has written any. Entries that only the
 // destination has are kept. Each entry appears atomically and is compared by content, so a repeated copy repairs one
-// that was interrupted.
+// that was interrupted. Only the owner can write to the copies.
 func copyTree(from, to string, policy copyPolicy) (changed bool, err error) {
 	err = filepath.WalkDir(from, func(source string, d fs.DirEntry, err error) error {
 		if err != nil {
@@ -48,7 +46,7 @@ func copyTree(from, to string, policy copyPolicy) (changed bool, err error) {
 }
 
 func copyEntry(from, to string, info fs.FileInfo, policy copyPolicy) (written bool, err error) {
-	mode := info.Mode()
+	mode := closed(info.Mode())
 	existing, err := os.Lstat(to)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
@@ -64,7 +62,7 @@ func copyEntry(from, to string, info fs.FileInfo, policy copyPolicy) (written bo
 		}
 	default:
 		if policy == restoreChanged {
-			mode = existing.Mode()
+			mode = closed(existing.Mode())
 		}
 		switch same, err := sameEntry(from, to, info, existing); {
 		case err != nil, same && mode == existing.Mode():
@@ -74,6 +72,14 @@ func copyEntry(from, to string, info fs.FileInfo, policy copyPolicy) (written bo
 		}
 	}
 	return true, replaceEntry(from, to, mode)
+}
+
+// closed returns a mode without the write access of others. That of a symlink has no effect.
+func closed(mode fs.FileMode) fs.FileMode {
+	if mode.Type() == fs.ModeSymlink {
+		return mode
+	}
+	return mode &^ step.WriteByOthers
 }
 
 // sameEntry compares the content of two entries of the same type.
@@ -93,7 +99,7 @@ func sameEntry(a, b string, infoA, infoB fs.FileInfo) (bool, error) {
 
 // replaceEntry creates an entry under a temporary name and renames it, which also works for a binary that is running.
 func replaceEntry(from, to string, mode fs.FileMode) error {
-	temporary := temporaryPath(to)
+	temporary := step.TemporaryPath(to)
 	err := RemoveIfExists(temporary)
 	if err != nil {
 		return err
@@ -117,11 +123,6 @@ func replaceEntry(from, to string, mode fs.FileMode) error {
 		return err
 	}
 	return os.Rename(temporary, to)
-}
-
-// temporaryPath is always the same for a path, so that the next copy removes what a crash left.
-func temporaryPath(of string) string {
-	return filepath.Join(filepath.Dir(of), fmt.Sprintf(".fettle-%08x", crc32.ChecksumIEEE([]byte(filepath.Base(of)))))
 }
 
 func copyFile(from, to string) (err error) {

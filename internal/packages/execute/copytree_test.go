@@ -4,6 +4,8 @@ import (
 	"os/exec"
 	"path/filepath"
 	"testing"
+
+	"github.com/fettle-dev/fettle/internal/packages/step"
 )
 
 func TestCopyTree(t *testing.T) {
@@ -22,10 +24,12 @@ func TestCopyTree(t *testing.T) {
 		{"link changed", "ln -sf g to/d/link", restoreChanged, true, restored},
 		{"added files stay", "touch to/d/added; rm to/d/f", restoreChanged, true, restored + "ls to/d/added"},
 		{"a changed mode stays", "chmod 755 to/d/f", restoreChanged, false, mode + "755"},
+		{"the image's write access of others is dropped", "chmod 777 from/d from/d/f", replaceAll, true, mode + "755; stat -c %a to/d | grep -x 755"},
+		{"so is that of an earlier copy", "chmod 666 to/d/f", restoreChanged, true, mode + "644"},
 		{"a new image sets the mode", "chmod 755 to/d/f", replaceAll, true, mode + "640"},
 		{"a directory became a link", "rm -r to/d; ln -s ../outside to/d", restoreChanged, true, restored + "rmdir outside"},
 		{"a hard link is not written through", "echo host > outside/f; ln -f outside/f to/d/f", restoreChanged, true, restored + "grep host outside/f"},
-		{"a crash left half a file", "rm to/d/f; echo ima > " + temporaryPath("to/d/f"), restoreChanged, true, restored + "diff -r from to"},
+		{"a crash left half a file", "rm to/d/f; echo ima > " + step.TemporaryPath("to/d/f"), restoreChanged, true, restored + "diff -r from to"},
 		{"only missing files", "echo edited > to/d/f; rm to/d/link", restoreMissing, true, "grep edited to/d/link"},
 		{"only missing files, and a directory became a link", "rm -r to/d; ln -s ../outside to/d", restoreMissing, false, "rmdir outside"},
 	} {

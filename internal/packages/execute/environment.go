@@ -42,6 +42,9 @@ type Environment struct {
 	Root, Logs string
 	Registry   image.Registry
 	Images     *image.Store
+	// Reserve is the space that a package's files leave free. WatchedDirs, if set, returns space.Reserve.Watched.
+	Reserve     int64
+	WatchedDirs func() []string
 	// Boot is the current boot ID. Uptime returns the time since boot.
 	Boot   string
 	Uptime func() time.Duration

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"sync"
 
+	"github.com/fettle-dev/fettle/internal/packages/space"
 	"github.com/fettle-dev/fettle/internal/packages/stages"
 )
 
@@ -17,6 +18,8 @@ type Store interface {
 	// Copy returns the latest directory of a package version.
 	Copy(nodeWright, name, version string) (PackageCopy, bool)
 	SetCopy(nodeWright string, c PackageCopy) error
+	// HasHigherVersion reports whether the host has, or has begun to install, a higher version of a package.
+	HasHigherVersion(nodeWright, name, version string) bool
 	// Note returns the note of a package, which is zero if there is none.
 	Note(nodeWright, name string) Note
 	SetNote(nodeWright, name string, n Note) error
@@ -41,6 +44,8 @@ type Scheduler interface {
 	PlannedPackage(w Work, task stages.Task) Package
 	// NoteChanged is called when an attempt that is still running has changed its note.
 	NoteChanged(w Work)
+	// CollectImages removes the images that nothing uses.
+	CollectImages()
 }
 
 // ErrCanceled is the cause with which a task's context is canceled when the task is no longer scheduled.
@@ -52,6 +57,7 @@ type Executor struct {
 	store     Store
 	scheduler Scheduler
 	orphans   orphanTracker
+	ledger    spaceLedger
 	// historyMu serializes updates of history files, which packages from the same image share.
 	historyMu sync.Mutex
 
@@ -63,5 +69,8 @@ type Executor struct {
 // NewExecutor returns an Executor. Its first attempt stops the orphans of earlier processes. The caller may
 // complete env later, before the first attempt that needs the missing fields.
 func NewExecutor(env *Environment, store Store, scheduler Scheduler) *Executor {
-	return &Executor{Environment: env, store: store, scheduler: scheduler, orphans: orphanTracker{scanNeeded: true}, pins: map[string]int{}}
+	return &Executor{
+		Environment: env, store: store, scheduler: scheduler, orphans: orphanTracker{scanNeeded: true}, pins: map[string]int{},
+		ledger: spaceLedger{claims: map[claimKey]claim{}, unfit: map[string][]space.Need{}},
+	}
 }

@@ -141,7 +141,11 @@ func (s *execution) copyImage(dir string, policy copyPolicy) error {
 	if err := statefile.MkdirAll(filepath.Dir(to), 0o755); err != nil {
 		return err
 	}
+	_, absent := os.Lstat(to)
 	changed, err := copyTree(filepath.Join(s.unpacked.Root, format.ImageDir), to, policy)
+	if err != nil && errors.Is(absent, fs.ErrNotExist) { // no step has used it, and it may have filled the disk
+		err = errors.Join(err, os.RemoveAll(to))
+	}
 	if err != nil || !changed && policy != replaceAll { // an interrupted first copy may have written everything without syncing
 		return err
 	}
@@ -213,12 +217,7 @@ func (h HostFiles) pruneLogs(log string) error {
 }
 
 // RemoveIfExists removes a file by its path in this process. A missing file is not an error.
-func RemoveIfExists(p string) error {
-	if err := os.Remove(p); err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return err
-	}
-	return nil
-}
+func RemoveIfExists(p string) error { return ignoreMissing(os.Remove(p)) }
 
 // escapeGlob escapes the glob metacharacters in a path.
 func escapeGlob(p string) string {

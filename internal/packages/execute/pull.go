@@ -9,6 +9,7 @@ import (
 
 	"github.com/fettle-dev/fettle/internal/backoff"
 	"github.com/fettle-dev/fettle/internal/packages/image"
+	"github.com/fettle-dev/fettle/internal/packages/space"
 	"github.com/fettle-dev/fettle/internal/packages/stages"
 )
 
@@ -18,10 +19,17 @@ const (
 	MaxPullBackoff     = 5 * time.Minute
 )
 
-// Prefetch pulls the image of a task and validates its package, without changing the host. The image stays in the store
-// until release is called.
-func (e *Executor) Prefetch(ctx context.Context, w Work, task stages.Task) (digest string, release func(), err error) {
-	s := &execution{Executor: e, work: w, task: task, pkg: w.Packages[task.Name]}
+// A layer whose transfer fails is fetched again layerRetries times, after a delay that doubles. Together they outlast a rate limit of
+// one minute.
+const (
+	layerRetries      = 5
+	initialLayerDelay = 2 * time.Second
+)
+
+// Prefetch pulls the image of a task, validates its package and checks that its files fit, without changing the host. The image stays
+// in the store until release is called. onRetry is called with each failure of a layer that does not end the pull.
+func (e *Executor) Prefetch(ctx context.Context, w Work, task stages.Task, onRetry func(*image.Failure)) (digest string, release func(), err error) {
+	s := &execution{Executor: e, work: w, task: task, pkg: w.Packages[task.Name], onRetry: onRetry}
 	release, err = s.pull(ctx)
 	if err != nil {
 		return "", nil, err
@@ -37,6 +45,7 @@ func (e *Executor) Prefetch(ctx context.Context, w Work, task stages.Task) (dige
 // retries until it succeeds or the task is canceled, because an unavailable registry or disk is not a failure of the
 // package. A problem with the image itself is, and ends the attempt with an *image.Failure.
 func (s *execution) pullWithRetry(ctx context.Context) (release func(), err error) {
+	s.onRetry = func(f *image.Failure) { s.setNote(Note{Reason: f.Reason, Message: f.Error(), At: time.Now()}) }
 	for delays := backoff.Doubling(InitialPullBackoff, MaxPullBackoff); ; {
 		wait := delays.Step()
 		if release, err = s.pull(ctx); err == nil {
@@ -49,20 +58,24 @@ func (s *execution) pullWithRetry(ctx context.Context) (release func(), err erro
 				return func() {}, f
 			}
 			retryAfter = f.RetryAfter
-			s.setNote(Note{Reason: f.Reason, Message: f.Error(), At: time.Now()})
+			s.onRetry(f)
 		}
-		if !s.awaitRetry(ctx, max(wait, retryAfter)) {
+		if !s.awaitRetry(ctx, max(wait, retryAfter), err) {
 			return func() {}, context.Cause(ctx)
 		}
 	}
 }
 
-// awaitRetry waits for a delay, or until the plan pins the image differently, and then uses that pin. It returns false if the
-// context is done first.
-func (s *execution) awaitRetry(ctx context.Context, delay time.Duration) bool {
+// awaitRetry waits for a delay, until the space is free that a pull has lacked, or until the plan pins the image differently, and then
+// uses that pin. It returns false if the context is done first.
+func (s *execution) awaitRetry(ctx context.Context, delay time.Duration, pullErr error) bool {
 	for ; delay > 0; delay -= time.Second {
 		if !backoff.Sleep(ctx, min(delay, time.Second)) {
 			return false
+		}
+		if HasRoomNow(pullErr) {
+			s.clearPullNote()
+			break
 		}
 		planned := s.scheduler.PlannedPackage(s.work, s.task)
 		changed := planned.Image != s.pkg.Image || planned.LearnedDigest != s.pkg.LearnedDigest
@@ -76,7 +89,24 @@ func (s *execution) awaitRetry(ctx context.Context, delay time.Duration) bool {
 	return true
 }
 
+// pull puts the image into the store, and claims the space for its copies. It removes an image whose copies do not fit.
 func (s *execution) pull(ctx context.Context) (release func(), err error) {
+	unpin, err := s.obtainImage(ctx)
+	if err != nil || s.resumed {
+		return unpin, err
+	}
+	needs, err := s.claimSpace()
+	if err != nil {
+		size := storedSize(s.unpacked.Root)
+		unpin()
+		s.scheduler.CollectImages()
+		return nil, s.rejectImage(s.unpacked.Digest, size, needs, err)
+	}
+	return func() { s.releaseSpace(); unpin() }, nil
+}
+
+// obtainImage selects the task's image, and keeps it in the store until release is called.
+func (s *execution) obtainImage(ctx context.Context) (release func(), err error) {
 	if s.resumed { // the image file may have changed since the attempt started
 		digest, _ := s.previousDigest(image.Reference{})
 		if release, ok := s.useStoredImage(digest); ok {
@@ -123,13 +153,33 @@ func (s *execution) pull(ctx context.Context) (release func(), err error) {
 		}
 		return nil, err
 	}
-	release = s.pinImage(found.Digest.String())
-	s.unpacked, err = s.Images.Unpack(ctx, found)
-	if err != nil {
-		release()
+	return s.unpack(ctx, found)
+}
+
+// unpack unpacks an image, unless it is known not to fit.
+func (s *execution) unpack(ctx context.Context, found *image.Image) (release func(), err error) {
+	digest := found.Digest.String()
+	if err := s.stillUnfit(digest); err != nil {
 		return nil, err
 	}
-	return release, nil
+	retry := func(round int, f *image.Failure) bool {
+		if round > layerRetries || f.RetryAfter > MaxPullBackoff {
+			return false
+		}
+		if s.onRetry != nil {
+			s.onRetry(f)
+		}
+		return backoff.Sleep(ctx, max(backoff.After(round-1, initialLayerDelay, MaxPullBackoff), f.RetryAfter))
+	}
+	release = s.pinImage(digest)
+	if s.unpacked, err = s.Images.Unpack(ctx, found, image.Hooks{Fits: s.imageFits, Retry: retry}); err == nil {
+		return release, nil
+	}
+	release()
+	if short, is := errors.AsType[*image.TooLittleSpace](err); is {
+		err = s.rejectImage(digest, short.Image, []space.Need{{Dir: s.packageDirPath(), Size: short.Package}}, short)
+	}
+	return nil, err
 }
 
 // isPlannedVersion reports whether the task is for the version in the plan. Any other version is one that is being

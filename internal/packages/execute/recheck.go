@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"path"
+	"slices"
 	"time"
 
 	"github.com/fettle-dev/fettle/internal/packages/format"
@@ -64,6 +65,13 @@ func (e *Executor) Recheck(ctx context.Context, request RecheckRequest) (Recheck
 	if err := s.loadPackage(); err != nil {
 		return Recheck{}, err
 	}
+	if s.unpacked.Root == "" && s.runsInImage(request.Modes) { // the image was removed while the NodeWright was
+		release, err := s.obtainImage(ctx)
+		if err != nil {
+			return Recheck{}, err
+		}
+		defer release()
+	}
 	for _, mode := range request.Modes {
 		result, n := s.recheck(bounded, mode)
 		switch {
@@ -76,6 +84,13 @@ func (e *Executor) Recheck(ctx context.Context, request RecheckRequest) (Recheck
 		}
 	}
 	return Recheck{At: time.Now()}, nil
+}
+
+// runsInImage reports whether a step of the modes has the image as its root.
+func (s *execution) runsInImage(modes []format.Mode) bool {
+	return slices.ContainsFunc(modes, func(mode format.Mode) bool {
+		return slices.ContainsFunc(s.config.Steps[mode], func(step format.Step) bool { return !step.OnHost })
+	})
 }
 
 // Unpack pulls the image of a task and writes its package directory, so that Recheck can use it. It runs no step.

@@ -43,6 +43,10 @@ type execution struct {
 	// rlimits are the resource limits for the steps of the mode rlimitsMode.
 	rlimits     systemd.Rlimits
 	rlimitsMode format.Mode
+	// watched is the result of Environment.WatchedDirs, once it was needed.
+	watched []string
+	// onRetry, if set, reports a failure of a pull that is retried.
+	onRetry func(*image.Failure)
 }
 
 // RunStage runs one attempt at a stage. The note contains no value of a Secret.
@@ -101,6 +105,7 @@ func (s *execution) runStage(ctx context.Context) (stages.Result, Note) {
 		if result, n := s.copyRootDir(ctx, mode); result != stages.Succeeded {
 			return result, n
 		}
+		s.releaseSpace()
 		if result, n := s.runMode(ctx, mode); result != stages.Succeeded {
 			return result, s.withMissingProperties(n)
 		}
@@ -214,7 +219,8 @@ func (s *execution) copyRootDir(ctx context.Context, before format.Mode) (stages
 	}
 	unit := s.unitName(format.RootDir + "-" + before)
 	result, n := s.supervise(ctx, unit, step.Order{
-		ID: unit, Tree: from, Dir: "/", Output: outputLimit, Inhibit: s.inhibitReason(), Verdict: s.stepFile(unit, "verdict"),
+		ID: unit, Tree: from, OriginalTree: path.Join(s.unpacked.Root, format.ImageDir, format.RootDir), Dir: "/",
+		Output: outputLimit, Inhibit: s.inhibitReason(), Verdict: s.stepFile(unit, "verdict"),
 	})
 	if result == stages.Failed {
 		n.Message = fmt.Sprintf("copy %s to the host's root: %s", format.RootDir, n.Message)
@@ -251,7 +257,10 @@ func (s *execution) runMode(ctx context.Context, mode format.Mode) (stages.Resul
 			n.Reason = CheckFailed
 			a.FirstFailure = &n
 		}
-		if err := s.advance(a); err != nil {
+		switch err := s.advance(a); {
+		case err != nil && a.FirstFailure != nil: // the check may be what has filled the disk
+			return stages.Failed, *a.FirstFailure
+		case err != nil:
 			return stages.Stopped, Notef(HostUnwritable, "%v", err)
 		}
 		s.Reach(StepEnded)

@@ -18,10 +18,11 @@ import (
 	"github.com/fettle-dev/fettle/internal/packages/stages"
 	"github.com/fettle-dev/fettle/internal/packages/step"
 	"github.com/fettle-dev/fettle/internal/statefile"
+	"github.com/fettle-dev/fettle/internal/text"
 )
 
 const (
-	// outputLimit is the maximum number of bytes of a step's output that are logged.
+	// outputLimit is the maximum size of a step's log.
 	outputLimit = 16 << 20
 	// defaultGrace is how long a stopped step has to exit if the package does not set a grace period.
 	defaultGrace = 30 * time.Second
@@ -387,6 +388,9 @@ func (s *execution) evaluateVerdict(ctx context.Context, unit string, order step
 		n.Message = "terminated by signal: " + v.Signal
 	default:
 		n.Message = fmt.Sprintf("exit status %d", v.Exit)
+	}
+	if len(v.FullDisks) > 0 {
+		n.Message += "; the disk is full at " + text.Some(v.FullDisks, 3)
 	}
 	return stages.Failed, n
 }

@@ -21,6 +21,10 @@ type Work struct {
 	// Node is the UID of the Node that the work was planned for, or "" if there is none. Tasks that run for another
 	// Node are stopped.
 	Node string
+	// Rollback is true if the work restores an earlier spec.
+	Rollback bool
+	// Removed is true if the NodeWright no longer exists for this host.
+	Removed bool
 	// Order is the host's position in the rollout.
 	Order int
 	Plan  stages.Plan

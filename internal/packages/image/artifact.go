@@ -45,8 +45,8 @@ func classify(raw []byte, mediaType types.MediaType) (*v1.Manifest, error) {
 }
 
 // unpackArtifact unpacks the payload to where an image has its package, so that callers need not distinguish the two.
-func (s *Store) unpackArtifact(ctx context.Context, image *Image, root string) (imageMetadata, error) {
-	metadata, err := image.artifactMetadata()
+func (s *Store) unpackArtifact(ctx context.Context, image source, root string) (imageMetadata, error) {
+	metadata, err := image.artifactMetadata(ctx)
 	if err != nil {
 		return imageMetadata{}, err
 	}
@@ -58,13 +58,13 @@ func (s *Store) unpackArtifact(ctx context.Context, image *Image, root string) (
 	for _, d := range payload {
 		size += min(d.Size, 1<<50) // the sum must not overflow
 	}
-	if err := s.checkCompressedSize(size); err != nil {
+	if err := s.checkCompressedSize(size, image.hooks); err != nil {
 		return imageMetadata{}, err
 	}
 	if err := os.Mkdir(root, 0o755); err != nil {
 		return imageMetadata{}, reasonError{NotStored, err}
 	}
-	u, err := newUnpacker(filepath.Join(root, format.ImageDir), s.limits)
+	u, err := newUnpacker(filepath.Join(root, format.ImageDir), s.limits, image)
 	if err != nil {
 		return imageMetadata{}, err
 	}
@@ -73,16 +73,19 @@ func (s *Store) unpackArtifact(ctx context.Context, image *Image, root string) (
 		return imageMetadata{}, wrapWriteError(err)
 	}
 	for i, d := range payload {
-		if err := u.unpackPayload(ctx, image.content, d); err != nil {
+		if err := u.unpackPayload(ctx, d); err != nil {
 			return imageMetadata{}, fmt.Errorf("layer %d of %d: %w", i+1, len(payload), err)
 		}
+	}
+	if err := image.room.result(nil); err != nil { // there is no config.json to compare
+		return imageMetadata{}, err
 	}
 	return imageMetadata{NoUninstall: metadata.Uninstall == artifact.Unsupported}, u.matchConfig(metadata)
 }
 
 // artifactMetadata fetches, verifies and parses the metadata.
-func (i *Image) artifactMetadata() (artifact.Metadata, error) {
-	in, err := openBlob(i.content, i.artifact.Config)
+func (i source) artifactMetadata(ctx context.Context) (artifact.Metadata, error) {
+	in, err := i.openBlob(ctx, i.artifact.Config)
 	if err != nil {
 		return artifact.Metadata{}, fmt.Errorf("metadata: %w", err)
 	}
@@ -99,8 +102,8 @@ func (i *Image) artifactMetadata() (artifact.Metadata, error) {
 }
 
 // unpackPayload unpacks one layer of an artifact on top of the previous ones.
-func (u *unpacker) unpackPayload(ctx context.Context, content v1.Image, d v1.Descriptor) error {
-	in, err := openBlob(content, d)
+func (u *unpacker) unpackPayload(ctx context.Context, d v1.Descriptor) error {
+	in, err := u.from.openBlob(ctx, d)
 	if err != nil {
 		return err
 	}
@@ -209,16 +212,16 @@ type blobReader struct {
 	err error
 }
 
-func openBlob(content v1.Image, d v1.Descriptor) (*blobReader, error) {
+func (i source) openBlob(ctx context.Context, d v1.Descriptor) (*blobReader, error) {
 	sum, err := v1.Hasher(d.Digest.Algorithm)
 	if err != nil {
 		return nil, rejectArtifact(err)
 	}
-	blob, err := content.LayerByDigest(d.Digest)
+	blob, err := i.content.LayerByDigest(d.Digest)
 	if err != nil {
 		return nil, err
 	}
-	in, err := blob.Compressed()
+	in, err := i.openLayer(ctx, blob, v1.Layer.Compressed, i.hooks)
 	if err != nil {
 		return nil, err
 	}

@@ -101,7 +101,7 @@ func (a *rawArtifact) fromEverySource(t *testing.T, limits image.Limits, check f
 			var unpacked *image.Unpacked
 			found, err := find()
 			if err == nil {
-				unpacked, err = newStore(t, limits).Unpack(t.Context(), found)
+				unpacked, err = newStore(t, limits).Unpack(t.Context(), found, image.Hooks{})
 			}
 			check(t, unpacked, err)
 		})

@@ -60,7 +60,7 @@ func BenchmarkUnpack(b *testing.B) {
 			b.Fatal(err)
 		}
 		start := time.Now()
-		if _, err := s.Unpack(b.Context(), found); err != nil {
+		if _, err := s.Unpack(b.Context(), found, image.Hooks{}); err != nil {
 			b.Fatal(err)
 		}
 		ours := time.Since(start)

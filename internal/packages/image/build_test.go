@@ -135,7 +135,7 @@ func pushAndUnpack(t testing.TB, limits image.Limits, layers ...[]byte) (*image.
 	if err != nil {
 		t.Fatal(err)
 	}
-	return newStore(t, limits).Unpack(t.Context(), found)
+	return newStore(t, limits).Unpack(t.Context(), found, image.Hooks{})
 }
 
 // readTree maps each path in dir to its content: the data of a file, "-> target" for a link, or "" for a directory.

@@ -64,7 +64,7 @@ func pull(t *testing.T, r image.Registry, ref image.Reference) (*image.Unpacked,
 	if err != nil {
 		return nil, err
 	}
-	return newStore(t, largeLimits).Unpack(t.Context(), found)
+	return newStore(t, largeLimits).Unpack(t.Context(), found, image.Hooks{})
 }
 
 // wantRetry fails the test unless err is one that the runner retries without spending the stage's retries.

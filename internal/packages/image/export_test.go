@@ -20,7 +20,7 @@ func (s *Store) UnpackArchive(ctx context.Context, content []byte) error {
 	if err != nil {
 		return err
 	}
-	u, err := newUnpacker(filepath.Join(dir, rootDir), s.limits)
+	u, err := newUnpacker(filepath.Join(dir, rootDir), s.limits, source{Image: &Image{}, room: newRoom(dir, &Image{}, Hooks{})})
 	if err != nil {
 		return err
 	}

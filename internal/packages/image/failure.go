@@ -67,7 +67,7 @@ var Reasons = reasons.Table{
 	{Name: TooLarge, Severity: reasons.Degraded, Description: "the image exceeds the limit on bytes or entries", Action: "make the image smaller, or raise the limit"},
 	{Name: ArtifactRejected, Severity: reasons.Degraded, Description: "the package artifact breaks a rule of its format, or uses a feature that is not supported", Action: "fix the problem in the message and publish the artifact again"},
 	{Name: PolicyRejected, Severity: reasons.Degraded, Description: "CRI-O's policy.json rejects the image, requires a signature, or cannot be read", Action: "allow the image in the policy; for a signature, set work.images.ignoreSignatures"},
-	{Name: NoSpace, Severity: reasons.Degraded, Description: "the disk is too full for the image", Action: "free space on the file system of the image store"},
+	{Name: NoSpace, Severity: reasons.Degraded, Description: "the package's files do not fit on a disk beside its reserve", Action: "free the space that the message names, or set work.images.reserve; the agent continues when the files fit"},
 	{Name: NotStored, Severity: reasons.Degraded, Description: "the image store cannot be written", Action: "check that the file system of the image store is mounted and writable"},
 }
 

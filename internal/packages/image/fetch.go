@@ -51,6 +51,8 @@ type Image struct {
 	content   v1.Image
 	// artifact is the manifest of a package artifact. It is nil for a container image.
 	artifact *v1.Manifest
+	// isRemote is true for an image in a registry.
+	isRemote bool
 	// fallback finds the same image at the endpoints that were not tried yet. It is nil if there are none.
 	fallback func(context.Context) (*Image, error)
 }
@@ -80,7 +82,7 @@ func (r Registry) findFirst(ctx context.Context, imageName string, endpoints []e
 		}
 		found, err := r.findAt(ctx, e)
 		if err == nil {
-			found.Name = imageName
+			found.Name, found.isRemote = imageName, true
 			if rest := endpoints[i+1:]; len(rest) > 0 {
 				found.fallback = func(ctx context.Context) (*Image, error) { return r.findFirst(ctx, imageName, rest, found.Pinned) }
 			}

@@ -38,7 +38,7 @@ func TestImageIsPulledOncePerDigest(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		got, err := s.Unpack(t.Context(), found)
+		got, err := s.Unpack(t.Context(), found, image.Hooks{})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -69,7 +69,7 @@ func TestIndexIsPinnedByIndexDigest(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		got, err := s.Unpack(t.Context(), found)
+		got, err := s.Unpack(t.Context(), found, image.Hooks{})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -189,7 +189,7 @@ func TestRegistryFailureReasons(t *testing.T) {
 			live.Store(true)
 			found, err := image.Registry{}.Find(t.Context(), ref)
 			if err == nil {
-				_, err = newStore(t, largeLimits).Unpack(t.Context(), found)
+				_, err = newStore(t, largeLimits).Unpack(t.Context(), found, image.Hooks{})
 			}
 			if got := reasonOf(t, err); got != tc.reason {
 				t.Errorf("%s: %v", got, err)
@@ -257,7 +257,7 @@ func TestStalledRegistryTimesOut(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			_, err = newStore(t, largeLimits).Unpack(t.Context(), found)
+			_, err = newStore(t, largeLimits).Unpack(t.Context(), found, image.Hooks{})
 			switch {
 			case tc.wantErr == "" && err != nil:
 				t.Error(err)

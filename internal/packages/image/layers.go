@@ -71,18 +71,13 @@ func digestOf(content []byte) string {
 // the digest in the configuration. That way the image digest covers every byte.
 type layerReader struct {
 	io.Reader
-	closer io.Closer
-	sum    hash.Hash
-	want   v1.Hash
+	sum  hash.Hash
+	want v1.Hash
 }
 
-func (l layer) open() (*layerReader, error) {
-	stream, err := l.Uncompressed()
-	if err != nil {
-		return nil, err
-	}
+func newLayerReader(stream io.Reader, want v1.Hash) *layerReader {
 	sum := sha256.New()
-	return &layerReader{Reader: io.TeeReader(stream, sum), closer: stream, sum: sum, want: l.want}, nil
+	return &layerReader{Reader: io.TeeReader(stream, sum), sum: sum, want: want}
 }
 
 // verify reads the data after the end of the archive and compares the digests.
@@ -95,5 +90,3 @@ func (c *layerReader) verify() error {
 	}
 	return nil
 }
-
-func (c *layerReader) close() { _ = c.closer.Close() } // the layer was fully read or is abandoned

@@ -164,7 +164,7 @@ func TestFromFile(t *testing.T) {
 			found, err := image.FromFile(tc.path, tc.ref)
 			var got *image.Unpacked
 			if err == nil {
-				got, err = newStore(t, largeLimits).Unpack(t.Context(), found)
+				got, err = newStore(t, largeLimits).Unpack(t.Context(), found, image.Hooks{})
 			}
 			switch {
 			case tc.reason != "":

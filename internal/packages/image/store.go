@@ -14,6 +14,8 @@ import (
 
 	v1 "github.com/google/go-containerregistry/pkg/v1"
 	"golang.org/x/sys/unix"
+
+	"github.com/fettle-dev/fettle/internal/packages/space"
 )
 
 // Limits restricts the size of an image.
@@ -22,12 +24,19 @@ type Limits struct {
 	Bytes int64
 	// Entries is the maximum number of entries in all layers.
 	Entries int
-	// Reserve is the number of bytes that must stay free on the store's file system.
-	Reserve int64
 }
 
 // DefaultLimits are large enough for packages that contain drivers.
-var DefaultLimits = Limits{Bytes: 20 << 30, Entries: 500_000, Reserve: 512 << 20}
+var DefaultLimits = Limits{Bytes: 20 << 30, Entries: 500_000}
+
+// Hooks let the caller of Unpack decide about space and retries. Each may be nil.
+type Hooks struct {
+	// Fits returns an error unless more may be written to the store. total is the size of the image so far.
+	Fits func(total, more space.Size) error
+	// Retry is called when a layer has failed at every endpoint, for a cause that may pass. round counts these calls for the layer,
+	// from 1. It waits, and returns true to fetch that layer again.
+	Retry func(round int, f *Failure) bool
+}
 
 // Store keeps unpacked images in a dedicated directory. Only one process may use it at a time.
 type Store struct {
@@ -94,6 +103,9 @@ func Open(dir string, limits Limits) (*Store, error) {
 	return s, nil
 }
 
+// Dir returns the store's directory.
+func (s *Store) Dir() string { return s.dir }
+
 func (s *Store) imagePath(digest string) string {
 	return filepath.Join(s.dir, imagesDir, strings.ReplaceAll(digest, ":", "-"))
 }
@@ -140,7 +152,7 @@ func (s *Store) lockDigest(ctx context.Context, digest string) (release func(), 
 
 // Unpack unpacks an image into the store, unless it is already there. The layers are streamed once, even with
 // concurrent calls for the same image.
-func (s *Store) Unpack(ctx context.Context, image *Image) (*Unpacked, error) {
+func (s *Store) Unpack(ctx context.Context, image *Image, hooks Hooks) (*Unpacked, error) {
 	release, err := s.lockDigest(ctx, image.Digest.String())
 	if err != nil {
 		return nil, err
@@ -149,7 +161,7 @@ func (s *Store) Unpack(ctx context.Context, image *Image) (*Unpacked, error) {
 	if result, ok := s.Get(image.Digest.String()); ok {
 		return result, nil
 	}
-	if err := s.unpackFromAny(ctx, image); err != nil {
+	if err := s.unpackFromAny(ctx, image, hooks); err != nil {
 		if ctx.Err() != nil {
 			err = ctx.Err()
 		}
@@ -162,16 +174,18 @@ func (s *Store) Unpack(ctx context.Context, image *Image) (*Unpacked, error) {
 	return result, nil
 }
 
-// unpackFromAny falls back to the next endpoint if one has the manifest but fails to serve the layers.
-func (s *Store) unpackFromAny(ctx context.Context, image *Image) error {
+// unpackFromAny starts over at the next endpoint if one has the manifest, but fails to serve the configuration or serves wrong
+// content. A layer whose transfer fails tries the other endpoints by itself.
+func (s *Store) unpackFromAny(ctx context.Context, image *Image, hooks Hooks) error {
 	var tried []error
 	for {
-		err := s.unpack(ctx, image)
+		err := s.unpack(ctx, image, hooks)
 		if err == nil {
 			return nil
 		}
 		tried = append(tried, err)
-		if image.fallback == nil || ctx.Err() != nil || !slices.Contains([]string{Unreachable, Unauthorized, NotFound, WrongDigest}, reasonOf(err)) {
+		_, triedAll := errors.AsType[*combinedError](err)
+		if triedAll || image.fallback == nil || ctx.Err() != nil || !slices.Contains([]string{Unreachable, Unauthorized, NotFound, WrongDigest}, reasonOf(err)) {
 			return combine(tried)
 		}
 		if image, err = image.fallback(ctx); err != nil {
@@ -180,7 +194,7 @@ func (s *Store) unpackFromAny(ctx context.Context, image *Image) error {
 	}
 }
 
-func (s *Store) unpack(ctx context.Context, image *Image) error {
+func (s *Store) unpack(ctx context.Context, image *Image, hooks Hooks) error {
 	dir, err := os.MkdirTemp(filepath.Join(s.dir, stagingDir), "")
 	if err != nil {
 		return reasonError{NotStored, err}
@@ -190,24 +204,32 @@ func (s *Store) unpack(ctx context.Context, image *Image) error {
 	if image.artifact != nil {
 		unpackInto = s.unpackArtifact
 	}
-	a, err := unpackInto(ctx, image, filepath.Join(dir, rootDir))
-	if err != nil {
+	from := source{image, hooks, newRoom(dir, image, hooks)}
+	a, err := unpackInto(ctx, from, filepath.Join(dir, rootDir))
+	if err := from.room.result(err); err != nil {
 		return err
 	}
 	a.Name, a.Pinned = image.Name, image.Pinned
 	return s.commit(dir, image, a)
 }
 
+// source is an image that is being unpacked.
+type source struct {
+	*Image
+	hooks Hooks
+	room  *room
+}
+
 // unpackImage unpacks the layers of a container image into the new directory root.
-func (s *Store) unpackImage(ctx context.Context, image *Image, root string) (imageMetadata, error) {
+func (s *Store) unpackImage(ctx context.Context, image source, root string) (imageMetadata, error) {
 	layers, env, err := image.layers()
 	if err != nil {
 		return imageMetadata{}, err
 	}
-	if err := s.checkSize(layers); err != nil {
+	if err := s.checkSize(layers, image.hooks); err != nil {
 		return imageMetadata{}, err
 	}
-	u, err := newUnpacker(root, s.limits)
+	u, err := newUnpacker(root, s.limits, image)
 	if err != nil {
 		return imageMetadata{}, err
 	}
@@ -257,7 +279,7 @@ func syncAll(dir string) error {
 
 // checkSize checks the size limit and the free space before the layers are read. An image is almost never smaller
 // unpacked than compressed.
-func (s *Store) checkSize(layers []layer) error {
+func (s *Store) checkSize(layers []layer, hooks Hooks) error {
 	var compressed int64
 	for _, l := range layers {
 		size, err := l.Size()
@@ -266,26 +288,19 @@ func (s *Store) checkSize(layers []layer) error {
 		}
 		compressed += max(size, 0)
 	}
-	return s.checkCompressedSize(compressed)
+	return s.checkCompressedSize(compressed, hooks)
 }
 
-func (s *Store) checkCompressedSize(compressed int64) error {
+func (s *Store) checkCompressedSize(compressed int64, hooks Hooks) error {
 	if compressed > s.limits.Bytes {
 		return reasonErrorf(TooLarge, "compressed size is %d bytes, the limit is %d", compressed, s.limits.Bytes)
 	}
-	return checkFreeSpace(s.dir, compressed, s.limits.Reserve)
-}
-
-// checkFreeSpace returns an error unless the file system has want plus reserve bytes free.
-func checkFreeSpace(dir string, want, reserve int64) error {
-	var st unix.Statfs_t
-	if err := unix.Statfs(dir, &st); err != nil {
-		return reasonErrorf(NotStored, "get free space of %s: %w", dir, err)
+	if hooks.Fits == nil {
+		return nil
 	}
-	if free := int64(st.Bavail) * st.Bsize; free < want+reserve { //nolint:unconvert // the types differ between architectures
-		return reasonErrorf(NoSpace, "%s has %d bytes free, but %d are needed, including a reserve of %d", dir, free, want+reserve, reserve)
-	}
-	return nil
+	size := space.Size{Bytes: compressed}
+	known := room{measured: TooLittleSpace{Image: size, err: hooks.Fits(size, size)}}
+	return known.result(nil)
 }
 
 // Collect removes the images for which keep returns false, and returns their digests. Get blocks while keep runs, so an

@@ -37,7 +37,7 @@ func TestOpenCleansUpAfterCrash(t *testing.T) {
 		t.Fatal(err)
 	}
 	found := find(t, build(t, archive(t, entry{name: "a", content: "1"})))
-	got, err := s.Unpack(t.Context(), found)
+	got, err := s.Unpack(t.Context(), found, image.Hooks{})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -60,7 +60,7 @@ func TestOpenCleansUpAfterCrash(t *testing.T) {
 	if _, exists := s.Get(found.Digest.String()); exists {
 		t.Error("Get returned a partly removed image")
 	}
-	if got, err = s.Unpack(t.Context(), found); err != nil || readTree(t, got.Root)["a"] != "1" {
+	if got, err = s.Unpack(t.Context(), found, image.Hooks{}); err != nil || readTree(t, got.Root)["a"] != "1" {
 		t.Errorf("got %+v, error %v", got, err)
 	}
 }
@@ -72,10 +72,10 @@ func TestFailedUnpackLeavesNoFiles(t *testing.T) {
 		t.Fatal(err)
 	}
 	found := find(t, build(t, archive(t, entry{name: "a"}, entry{name: "b"}, entry{name: "c"}, entry{name: "d"})))
-	if _, err := s.Unpack(t.Context(), found); err == nil {
+	if _, err := s.Unpack(t.Context(), found, image.Hooks{}); err == nil {
 		t.Fatal("unpacked")
 	}
-	if _, err := s.Unpack(canceledContext(t), find(t, build(t, archive(t, entry{name: "a"})))); !errors.Is(err, context.Canceled) {
+	if _, err := s.Unpack(canceledContext(t), find(t, build(t, archive(t, entry{name: "a"}))), image.Hooks{}); !errors.Is(err, context.Canceled) {
 		t.Errorf("%v", err)
 	}
 	for _, subdir := range []string{"new", "images"} {
@@ -89,7 +89,7 @@ func TestCollect(t *testing.T) {
 	s := newStore(t, largeLimits)
 	var digests []string
 	for _, content := range []string{"1", "2", "3"} {
-		got, err := s.Unpack(t.Context(), find(t, build(t, archive(t, entry{name: "a", content: content}))))
+		got, err := s.Unpack(t.Context(), find(t, build(t, archive(t, entry{name: "a", content: content}))), image.Hooks{})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -134,7 +134,7 @@ func TestDiskFullDuringUnpack(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	first, err := s.Unpack(t.Context(), find(t, build(t, archive(t, entry{name: "a", content: "1"}))))
+	first, err := s.Unpack(t.Context(), find(t, build(t, archive(t, entry{name: "a", content: "1"}))), image.Hooks{})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -142,7 +142,7 @@ func TestDiskFullDuringUnpack(t *testing.T) {
 	if err := os.WriteFile(filepath.Join(dir, "other"), make([]byte, 5<<20), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if _, err = s.Unpack(t.Context(), large); reasonOf(t, err) != image.NoSpace {
+	if _, err = s.Unpack(t.Context(), large, image.Hooks{}); reasonOf(t, err) != image.NoSpace {
 		t.Errorf("%v", err)
 	}
 	if left, err := os.ReadDir(filepath.Join(dir, "store", "new")); err != nil || len(left) > 0 {
@@ -154,7 +154,7 @@ func TestDiskFullDuringUnpack(t *testing.T) {
 	if err := os.Remove(filepath.Join(dir, "other")); err != nil {
 		t.Fatal(err)
 	}
-	if _, err = s.Unpack(t.Context(), large); err != nil {
+	if _, err = s.Unpack(t.Context(), large, image.Hooks{}); err != nil {
 		t.Errorf("%v", err)
 	}
 }
@@ -166,7 +166,7 @@ func TestConcurrentUnpackOfSameImage(t *testing.T) {
 	roots := make(chan string)
 	for range 8 {
 		go func() {
-			got, err := s.Unpack(t.Context(), found)
+			got, err := s.Unpack(t.Context(), found, image.Hooks{})
 			if err != nil {
 				roots <- err.Error()
 				return
@@ -187,7 +187,7 @@ func TestCollectConcurrentWithGet(t *testing.T) {
 	s := newStore(t, largeLimits)
 	found := find(t, build(t, archive(t, entry{name: "a", content: "1"})))
 	for range 20 {
-		if _, err := s.Unpack(t.Context(), found); err != nil {
+		if _, err := s.Unpack(t.Context(), found, image.Hooks{}); err != nil {
 			t.Fatal(err)
 		}
 		keepCalled, collected := make(chan struct{}), make(chan error, 1)

@@ -12,9 +12,11 @@ import (
 	"path"
 	"strings"
 
+	v1 "github.com/google/go-containerregistry/pkg/v1"
 	"golang.org/x/sys/unix"
 
 	"github.com/fettle-dev/fettle/internal/host/hostfs"
+	"github.com/fettle-dev/fettle/internal/packages/space"
 )
 
 const (
@@ -26,19 +28,17 @@ const (
 	maxNameLength = 4096
 	// chunkSize is the number of bytes copied between checks of the context.
 	chunkSize = 256 << 10
-	// spaceCheckInterval is the number of bytes written between checks of the free space.
-	spaceCheckInterval = 64 << 20
 )
 
 // unpacker writes layers into a directory, lowest layer first. os.Root prevents writes outside that directory.
 type unpacker struct {
-	dir    string
+	from   source
 	root   *os.Root
 	links  *hostfs.Root
 	limits Limits
 
-	bytes, bytesAtLastCheck int64
-	entries                 int
+	bytes   int64
+	entries int
 	// written holds hashes of the paths that the current layer wrote, which its whiteouts must not delete. It is nil
 	// for the lowest layer.
 	written map[uint64]struct{}
@@ -48,7 +48,7 @@ type unpacker struct {
 	buffer                 []byte
 }
 
-func newUnpacker(dir string, limits Limits) (*unpacker, error) {
+func newUnpacker(dir string, limits Limits, from source) (*unpacker, error) {
 	if err := os.Mkdir(dir, 0o755); err != nil {
 		return nil, reasonError{NotStored, err}
 	}
@@ -61,7 +61,7 @@ func newUnpacker(dir string, limits Limits) (*unpacker, error) {
 		_ = root.Close()
 		return nil, reasonError{NotStored, err}
 	}
-	return &unpacker{dir: dir, root: root, links: links, limits: limits, seed: maphash.MakeSeed(), buffer: make([]byte, chunkSize)}, nil
+	return &unpacker{from: from, root: root, links: links, limits: limits, seed: maphash.MakeSeed(), buffer: make([]byte, chunkSize)}, nil
 }
 
 func (u *unpacker) close() {
@@ -71,11 +71,12 @@ func (u *unpacker) close() {
 
 // unpackLayer unpacks one layer on top of the previous ones.
 func (u *unpacker) unpackLayer(ctx context.Context, l layer, above bool) error {
-	in, err := l.open()
+	stream, err := u.from.openLayer(ctx, l, v1.Layer.Uncompressed, u.from.hooks)
 	if err != nil {
 		return err
 	}
-	defer in.close()
+	defer stream.Close()
+	in := newLayerReader(stream, l.want)
 	if u.written = nil; above {
 		u.written = map[uint64]struct{}{}
 	}
@@ -85,7 +86,7 @@ func (u *unpacker) unpackLayer(ctx context.Context, l layer, above bool) error {
 	return in.verify()
 }
 
-// forEachEntry calls unpack for each entry of a tar archive, up to the limit on entries.
+// forEachEntry calls unpack for each entry of a tar archive, up to the limits, and as long as they fit.
 func (u *unpacker) forEachEntry(ctx context.Context, in io.Reader, unpack func(context.Context, *tar.Header, io.Reader) error) error {
 	archive := tar.NewReader(in)
 	for {
@@ -100,6 +101,12 @@ func (u *unpacker) forEachEntry(ctx context.Context, in io.Reader, unpack func(c
 		}
 		if u.entries++; u.entries > u.limits.Entries {
 			return reasonErrorf(TooLarge, "the image has more than %d entries", u.limits.Entries)
+		}
+		if header.Size > u.limits.Bytes-u.bytes {
+			return reasonErrorf(TooLarge, "the unpacked image has more than %d bytes", u.limits.Bytes)
+		}
+		if u.bytes += max(header.Size, 0); !u.from.room.admit(header) {
+			continue
 		}
 		if err := unpack(ctx, header, archive); err != nil {
 			return fmt.Errorf("entry %.200q: %w", header.Name, err)
@@ -217,14 +224,11 @@ func (u *unpacker) writeDir(h *tar.Header, at string) error {
 }
 
 func (u *unpacker) writeFile(ctx context.Context, h *tar.Header, at string, content io.Reader) error {
-	if h.Size > u.limits.Bytes-u.bytes {
-		return reasonErrorf(TooLarge, "the unpacked image has more than %d bytes", u.limits.Bytes)
-	}
 	f, err := u.create(at)
 	if err != nil {
 		return err
 	}
-	if err := errors.Join(u.copy(ctx, f, content), u.setAttributes(h, f)); err != nil {
+	if err := errors.Join(u.copy(ctx, f, content, h.Size), u.setAttributes(h, f)); err != nil {
 		f.Close()
 		return err
 	}
@@ -243,15 +247,15 @@ func (u *unpacker) create(at string) (*os.File, error) {
 	return f, wrapWriteError(err)
 }
 
-func (u *unpacker) copy(ctx context.Context, f *os.File, content io.Reader) error {
-	for {
-		n, err := content.Read(u.buffer)
-		if u.bytes += int64(n); u.bytes-u.bytesAtLastCheck >= spaceCheckInterval {
-			u.bytesAtLastCheck = u.bytes
-			if err := checkFreeSpace(u.dir, 0, u.limits.Reserve); err != nil {
-				return err
+func (u *unpacker) copy(ctx context.Context, f *os.File, content io.Reader, size int64) error {
+	for left, leftAtCheck := size, size; ; {
+		if leftAtCheck-left >= recheckInterval {
+			if leftAtCheck = left; !u.from.room.has(space.Size{Bytes: left}) {
+				return nil
 			}
 		}
+		n, err := content.Read(u.buffer)
+		left -= int64(n)
 		if _, err := f.Write(u.buffer[:n]); err != nil {
 			return wrapWriteError(err)
 		}

@@ -100,7 +100,6 @@ func TestHostileImages(t *testing.T) {
 		{name: "an unknown type", entries: []entry{{name: "a", kind: 'Z'}}, reason: image.Malformed, wantErr: `unknown type 'Z'`},
 		{name: "too many entries", limits: image.Limits{Bytes: 1 << 20, Entries: 2}, entries: []entry{{name: "a"}, {name: "b"}, {name: "c"}}, reason: image.TooLarge, wantErr: "more than 2 entries"},
 		{name: "too many bytes", limits: image.Limits{Bytes: 1000, Entries: 10}, entries: []entry{{name: "a", content: strings.Repeat("a", 600)}, {name: "b", content: strings.Repeat("a", 600)}}, reason: image.TooLarge, wantErr: "more than 1000 bytes"},
-		{name: "not enough free space", limits: image.Limits{Bytes: 1 << 20, Entries: 10, Reserve: 1 << 60}, entries: []entry{{name: "a"}}, reason: image.NoSpace, wantErr: "bytes free"},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			limits := tc.limits

@@ -8,7 +8,6 @@ import (
 	"net/http/httptest"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"sync/atomic"
 	"syscall"
@@ -271,12 +270,9 @@ func TestFullStateDisk(t *testing.T) {
 	if err := os.Remove(filler); err != nil {
 		t.Fatal(err)
 	}
-	w.Packages["full"].ConfigMap["config.sh"] = "true" // the plan's configuration hashes are unchanged
-	r.SetWork(w)
 	await.That(t, "the work is complete", func() bool { return r.Progress("full").Complete })
 	stop()
-	ran := slices.Compact(c.lines("ran")) // the step whose verdict could not be written ran twice
-	assertEqual(t, "ran", ran, []string{"apply", "apply_check", "config", "config_check"})
+	assertEqual(t, "ran", c.lines("ran"), []string{"apply", "apply_check", "config", "config_check"})
 }
 
 // D-Bus is restarted by running steps and by the package's interrupt. Nothing fails and nothing runs twice.

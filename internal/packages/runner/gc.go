@@ -9,6 +9,7 @@ import (
 	"path"
 	"path/filepath"
 	"slices"
+	"time"
 
 	"github.com/fettle-dev/fettle/internal/packages/adopt"
 	"github.com/fettle-dev/fettle/internal/packages/execute"
@@ -126,7 +127,7 @@ func (r *Runner) removeCopy(dirs format.Dirs, name string, candidates []format.R
 	return nil
 }
 
-// imageInUse reports whether a package on the host or a running attempt uses the image.
+// imageInUse reports whether a running attempt uses the image, or a package on the host still keeps it.
 func (r *Runner) imageInUse(digest string) bool {
 	return r.executor.UsesImage(digest) || r.store.referencesImage(digest)
 }
@@ -136,7 +137,7 @@ func (m *stateStore) referencesImage(digest string) bool {
 	defer m.mu.Unlock()
 	for _, k := range m.states {
 		for _, l := range k.Copies {
-			if l.Digest == digest {
+			if l.Digest == digest && k.keeps(l.Resource.Package, time.Now()) {
 				return true
 			}
 		}

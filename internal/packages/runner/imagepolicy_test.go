@@ -97,7 +97,7 @@ func TestPolicyAppliesToCachedImages(t *testing.T) {
 				ref.Digest = copied.Digest
 			}
 			w.Packages["tuning"] = execute.Package{Image: ref}
-			if _, _, err := r.executor.Prefetch(t.Context(), w, stages.Task{Name: "tuning", Version: "1.0.0", Stage: tc.stage}); pullReason(err) != tc.want {
+			if _, _, err := r.executor.Prefetch(t.Context(), w, stages.Task{Name: "tuning", Version: "1.0.0", Stage: tc.stage}, nil); pullReason(err) != tc.want {
 				t.Errorf("got %v, want reason %q", err, tc.want)
 			}
 		})

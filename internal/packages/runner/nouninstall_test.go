@@ -47,7 +47,7 @@ func withPermanentPackage(t *testing.T, adopted bool) (*Runner, execute.Work) {
 	copies := map[string]execute.PackageCopy{}
 	if !adopted {
 		copies[versionKey("tuning", "1.0.0")] = execute.PackageCopy{
-			Resource: w.Resource(stages.Task{Name: "tuning", Version: "1.0.0"}), Digest: must.Value(r.Images.Unpack(t.Context(), must.Value(image.FromFile(file, ref)))).Digest,
+			Resource: w.Resource(stages.Task{Name: "tuning", Version: "1.0.0"}), Digest: must.Value(r.Images.Unpack(t.Context(), must.Value(image.FromFile(file, ref)), image.Hooks{})).Digest,
 		}
 	}
 	if err := r.store.update("gpu", func(k nodeWrightState) nodeWrightState {

@@ -7,6 +7,7 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/fettle-dev/fettle/internal/backoff"
 	"github.com/fettle-dev/fettle/internal/packages/execute"
@@ -123,10 +124,13 @@ func (r *Runner) runPrefetch(ctx context.Context, w execute.Work, task stages.Ta
 		r.prefetches.mu.Unlock()
 		r.notifyChange(w)
 	}
+	onRetry := func(failure *image.Failure) {
+		update(func() { f.pull.Note = execute.Notef(failure.Reason, "%v", failure) })
+	}
 	failures := 0
 	for delays := backoff.Doubling(execute.InitialPullBackoff, execute.MaxPullBackoff); ; {
 		wait := delays.Step()
-		digest, release, err := r.executor.Prefetch(ctx, w, task)
+		digest, release, err := r.executor.Prefetch(ctx, w, task, onRetry)
 		if err == nil {
 			defer release()
 			update(func() { f.digest = digest })
@@ -152,8 +156,10 @@ func (r *Runner) runPrefetch(ctx context.Context, w execute.Work, task stages.Ta
 			f.pull.Note = n
 			f.pull.Failed = failures > w.Plan.Limits.Retries
 		})
-		if !backoff.Sleep(ctx, delay) {
-			return
+		for ; delay > 0 && !execute.HasRoomNow(err); delay -= time.Second {
+			if !backoff.Sleep(ctx, min(delay, time.Second)) {
+				return
+			}
 		}
 	}
 }

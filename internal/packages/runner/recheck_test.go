@@ -2,6 +2,7 @@ package runner_test
 
 import (
 	"errors"
+	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -10,6 +11,8 @@ import (
 	"github.com/fettle-dev/fettle/internal/packages/format"
 	"github.com/fettle-dev/fettle/internal/packages/stages"
 	"github.com/fettle-dev/fettle/test/await"
+	"github.com/fettle-dev/fettle/test/must"
+	"github.com/fettle-dev/fettle/test/programs"
 )
 
 // Rechecks write only to the journal, so the logs of real runs are kept however often they run.
@@ -53,5 +56,25 @@ func TestRechecksDoNotRotateLogs(t *testing.T) {
 	}
 	if now := printed(); now != prev+rechecks {
 		t.Errorf("the journal has the output of %d of %d rechecks", now-prev, rechecks)
+	}
+}
+
+// A NodeWright can return after its image has expired. A check that lacks the image would report drift.
+func TestRecheckPullsTheImageThatItsStepsRunIn(t *testing.T) {
+	t.Parallel()
+	c := fixture{newHost(t), "returned"}
+	teller := filepath.Join(t.TempDir(), "teller")
+	must.NoError(t, programs.Go(t.Context(), "", "build", "-o", teller, "./testdata/teller"))
+	inImage := []testStep{{path: "teller", args: []string{"image"}, image: true}}
+	file := testPackage{name: "rooted", modes: map[string][]testStep{"apply": inImage, "apply-check": inImage}, files: map[string]string{
+		"skyhook_dir/teller": string(must.Value(os.ReadFile(teller))),
+	}}.build(t, c.host)
+	w := singlePackageWork(c.name, file, 1, stages.Package{Name: "rooted"}, execute.Package{})
+	c.runToEnd(t, w)
+	must.NoError(t, os.RemoveAll(c.images))
+	r, stop := c.start(t, w)
+	defer stop()
+	if got, err := r.Recheck(t.Context(), c.name, "rooted"); err != nil || !got.Passed() {
+		t.Errorf("%+v %v", got, err)
 	}
 }

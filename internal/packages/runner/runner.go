@@ -58,6 +58,10 @@ type Runner struct {
 	// rebootsConfirmed is true once reboots from before this process started have been evaluated. Only Start's
 	// goroutine uses it.
 	rebootsConfirmed bool
+	// swept is when old images and logs were last removed. Only Start's goroutine uses it.
+	swept time.Time
+	// unstored holds the failures that could not be stored yet. Guarded by mu.
+	unstored []ending
 	// stopBackoffs holds the backoff of each package whose last attempt was stopped. Guarded by mu.
 	stopBackoffs map[stopKey]stopBackoff
 	// shuttingDown is true while the host is shutting down. Guarded by mu.
@@ -292,6 +296,7 @@ func (r *Runner) reconcile(ctx context.Context) (again time.Duration, err error)
 	works := maps.Clone(r.works)
 	r.mu.Unlock()
 	again = maxPassInterval
+	runningIDs := r.runningIDs() // read before the state: a task that finishes in between counts as running, and triggers the next pass
 	if !r.rebootsConfirmed {
 		if err := r.confirmReboots(); err != nil {
 			return storeRetryInterval, err
@@ -303,7 +308,12 @@ func (r *Runner) reconcile(ctx context.Context) (again time.Duration, err error)
 	} else if !current || works[maintenance].UID == "" {
 		delete(works, maintenance)
 	}
-	runningIDs := r.runningIDs() // read before the state: a task that finishes in between counts as running, and triggers the next pass
+	if err := r.storeFailures(); err != nil {
+		return storeRetryInterval, err
+	}
+	if err := r.markRemoved(works, time.Now()); err != nil {
+		return storeRetryInterval, err
+	}
 	var all []scheduledWork
 	for _, name := range slices.Sorted(maps.Keys(works)) {
 		w, now := r.withoutUnsupportedUninstalls(works[name]), time.Now()
@@ -328,6 +338,10 @@ func (r *Runner) reconcile(ctx context.Context) (again time.Duration, err error)
 		return storeRetryInterval, err
 	}
 	r.done.Go(func() { r.executor.StopOrphans(ctx) })
+	if now := time.Now(); r.swept.IsZero() || now.Sub(r.swept) >= sweepInterval {
+		r.swept = now
+		r.done.Go(func() { r.sweep(now) })
+	}
 	return again, nil
 }
 
@@ -534,50 +548,6 @@ func (r *Runner) startTask(ctx context.Context, c scheduledWork, task stages.Tas
 		r.finishTask(ctx, w, task, id, result, note)
 	})
 	return nil
-}
-
-// finishTask records the result of a task. If the process is exiting it records nothing, and the next process resumes
-// the task.
-func (r *Runner) finishTask(ctx context.Context, w execute.Work, task stages.Task, id taskID, result stages.Result, note execute.Note) {
-	if ctx.Err() == nil {
-		note = r.recordStop(id, result, note)
-		err := r.store.update(w.NodeWright, func(k nodeWrightState) nodeWrightState {
-			k.Host = stages.Finish(r.work(w.NodeWright).Plan, k.Host, task, result, time.Now())
-			delete(k.Attempts, task.Name)
-			k.Notes[task.Name] = note
-			return k
-		})
-		if err != nil {
-			r.setStoreError(err)
-		} else {
-			r.Reach(execute.Finished)
-			if result != stages.Succeeded { // its current step may be running or about to start
-				r.executor.RequestOrphanScan()
-			}
-			r.reportResult(w, task, result, note)
-		}
-	}
-	r.removeStepFiles(task)
-	r.Reach(execute.Swept)
-	if result == stages.Succeeded {
-		r.collectGarbage(w)
-	}
-	r.mu.Lock()
-	delete(r.running, id)
-	r.mu.Unlock()
-	r.gate.finishStage(id)
-	if disrupts(task) {
-		r.gate.finishInterrupt(w.NodeWright)
-	}
-	r.notifyChange(w)
-	r.wakeUp()
-}
-
-// removeStepFiles removes the order and verdict files that an attempt left.
-func (r *Runner) removeStepFiles(task stages.Task) {
-	if err := r.executor.RemoveStaleStepFiles(); err != nil {
-		r.Log.Warn("cannot remove step files", "task", task.String(), "error", err)
-	}
 }
 
 // runTask runs a stage or an interrupt.

@@ -25,3 +25,5 @@ func (s scheduler) NoteChanged(w execute.Work) { s.runner.notifyChange(w) }
 func (s scheduler) PlannedPackage(w execute.Work, task stages.Task) execute.Package {
 	return s.runner.work(w.NodeWright).Packages[task.Name]
 }
+
+func (s scheduler) CollectImages() { s.runner.collectImages() }

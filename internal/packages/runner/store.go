@@ -41,6 +41,8 @@ type nodeWrightState struct {
 	Copies map[string]execute.PackageCopy `json:"laid,omitempty"`
 	// TransitionTimes holds the time at which each record entered its stage and state, by versionKey.
 	TransitionTimes map[string]time.Time `json:"moved,omitempty"`
+	// Removed holds since when a package that is on the host is in no plan, by package name.
+	Removed map[string]time.Time `json:"removed,omitempty"`
 	// Adopted describes what was taken over from another agent.
 	Adopted []adopt.Finding `json:"adopted,omitempty"`
 	// Unchecked is true if the packages were applied before the host became this Node, and their checks have not run since.

@@ -2,6 +2,7 @@ package runner
 
 import (
 	"maps"
+	"slices"
 
 	"github.com/fettle-dev/fettle/internal/packages/execute"
 	"github.com/fettle-dev/fettle/internal/packages/stages"
@@ -39,6 +40,16 @@ func (m *stateStore) SetCopy(nodeWright string, c execute.PackageCopy) error {
 		k.Copies[key] = c
 		return k
 	})
+}
+
+func (m *stateStore) HasHigherVersion(nodeWright, name, version string) bool {
+	k := m.get(nodeWright)
+	for _, c := range k.Copies { // a version whose upgrade has failed loses its record first
+		if c.Resource.Package == name && stages.CompareVersions(c.Resource.Version, version) > 0 {
+			return true
+		}
+	}
+	return slices.ContainsFunc(k.Host.RecordsOf(name), func(r stages.Record) bool { return stages.CompareVersions(r.Version, version) > 0 })
 }
 
 func (m *stateStore) Note(nodeWright, name string) execute.Note { return m.get(nodeWright).Notes[name] }

@@ -145,7 +145,7 @@ func (h *Host) complete(p Package, r Record) {
 	r.State, r.Failures, r.Bounds = Complete, 0, nil
 	switch r.Stage {
 	case Upgrade:
-		h.drop(r.Name, func(old Record) bool { return compareVersions(old.Version, r.Version) < 0 })
+		h.drop(r.Name, func(old Record) bool { return CompareVersions(old.Version, r.Version) < 0 })
 	case Config:
 		if pos := (position{Package: p, record: r}); len(pos.pendingInterrupts()) == 0 {
 			r.Changed, r.Fresh, r.InterruptPending = nil, false, false

@@ -152,7 +152,7 @@ func (h *Host) drop(name string, match func(Record) bool) {
 func (h *Host) markReplaced(by Record) {
 	records := h.RecordsOf(by.Name)
 	for i, r := range records {
-		if r.Version != by.Version && compareVersions(r.Version, by.Version) > 0 {
+		if r.Version != by.Version && CompareVersions(r.Version, by.Version) > 0 {
 			records[i].Replaced = true
 		}
 	}

@@ -176,7 +176,7 @@ func locate(p Package, host Host) position {
 	pos.record, pos.exists = host.Record(p.Name, p.Version)
 	if !pos.exists {
 		pos.stage, pos.record = Apply, Record{Name: p.Name, Version: p.Version, State: InProgress, InterruptPending: p.Interrupt != nil}
-		older := host.newest(p.Name, func(r Record) bool { return compareVersions(r.Version, p.Version) < 0 && !r.uninstalling() })
+		older := host.newest(p.Name, func(r Record) bool { return CompareVersions(r.Version, p.Version) < 0 && !r.uninstalling() })
 		if older != nil {
 			pos.stage, pos.previous = Upgrade, older.Version
 		}
@@ -184,7 +184,7 @@ func locate(p Package, host Host) position {
 			pos.stage = Interrupt
 		}
 		// Step flags of this version may be left from before a higher version changed the host.
-		pos.record.Fresh = host.newest(p.Name, func(r Record) bool { return compareVersions(r.Version, p.Version) > 0 }) != nil
+		pos.record.Fresh = host.newest(p.Name, func(r Record) bool { return CompareVersions(r.Version, p.Version) > 0 }) != nil
 		pos.pending = pos.pendingInterrupts()
 		return pos
 	}
@@ -194,7 +194,7 @@ func locate(p Package, host Host) position {
 		pos.stage = pos.nextStage()
 	}
 	if pos.stage == Upgrade {
-		if older := host.newest(p.Name, func(r Record) bool { return compareVersions(r.Version, p.Version) < 0 }); older != nil {
+		if older := host.newest(p.Name, func(r Record) bool { return CompareVersions(r.Version, p.Version) < 0 }); older != nil {
 			pos.previous = older.Version
 		}
 	}
@@ -242,7 +242,7 @@ func (h Host) newest(name string, match func(Record) bool) *Record {
 	var found *Record
 	records := h.RecordsOf(name)
 	for i, r := range records {
-		if match(r) && (found == nil || compareVersions(r.Version, found.Version) > 0) {
+		if match(r) && (found == nil || CompareVersions(r.Version, found.Version) > 0) {
 			found = &records[i]
 		}
 	}

@@ -189,8 +189,8 @@ func (b *Bounds) timeout(p Package) time.Duration {
 // boundsFor returns the Bounds for a stage of the package that is about to start.
 func (p Plan) boundsFor(pkg Package) *Bounds { return &Bounds{Limits: p.Limits, Timeout: pkg.Timeout} }
 
-// compareVersions compares two versions. Versions that are not semantic sort first, in lexical order.
-func compareVersions(a, b string) int {
+// CompareVersions compares two versions. Versions that are not semantic sort first, in lexical order.
+func CompareVersions(a, b string) int {
 	va, errA := semver.NewVersion(a)
 	vb, errB := semver.NewVersion(b)
 	switch {

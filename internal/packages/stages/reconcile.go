@@ -130,7 +130,7 @@ func (r Record) withRerun(id string) Record {
 // it had never been installed.
 func (h *Host) retireOtherVersions(p Package) {
 	h.drop(p.Name, func(r Record) bool { return r.Version == p.Version && r.Replaced })
-	unfinishedUpgrade := func(r Record) bool { return !r.applied() && compareVersions(r.Version, p.Version) > 0 }
+	unfinishedUpgrade := func(r Record) bool { return !r.applied() && CompareVersions(r.Version, p.Version) > 0 }
 	if h.newest(p.Name, unfinishedUpgrade) != nil {
 		h.invalidate(p)
 	}
@@ -148,7 +148,7 @@ func (h *Host) invalidate(p Package) {
 	for _, r := range slices.Clone(h.RecordsOf(p.Name)) {
 		switch {
 		case r.uninstalling():
-		case compareVersions(r.Version, p.Version) > 0:
+		case CompareVersions(r.Version, p.Version) > 0:
 			r.Replaced = true
 			h.put(r)
 		default:

@@ -1,5 +1,8 @@
 package step
 
+// Tree is the source of CopyTree.
+type Tree = tree
+
 // CopyTree exposes copyTree, so that tests can use a root other than the real one.
 var CopyTree = copyTree
 

@@ -21,6 +21,8 @@ type Order struct {
 	Argv []string `json:"argv,omitempty"`
 	// Tree is a directory to copy over the host's root, instead of running a command.
 	Tree string `json:"tree,omitempty"`
+	// OriginalTree is Tree in the unpacked image. It has the modes that the files get on the host.
+	OriginalTree string `json:"originalTree,omitempty"`
 	// Env is the complete environment of the command.
 	Env map[string]string `json:"env"`
 	// Dir is the working directory, as the command sees it.
@@ -33,7 +35,7 @@ type Order struct {
 	// Log is the file for both output streams. Standard error is also written to the same path with ".err" appended. If
 	// Log is empty, no log is written.
 	Log string `json:"log,omitempty"`
-	// Output is the maximum number of bytes to write to the journal and the log. The rest is read and dropped.
+	// Output is the maximum size of the log, with the prefixes of its lines. The journal gets the same lines, and the rest is dropped.
 	Output int64 `json:"output"`
 	// Warning, if set, is written to the step's output before the command starts.
 	Warning string `json:"warning,omitempty"`
@@ -116,6 +118,8 @@ type Verdict struct {
 	Tail string `json:"tail,omitempty"`
 	// Dropped is the number of output bytes that are in neither the journal nor the log.
 	Dropped int64 `json:"dropped,omitempty"`
+	// FullDisks has the mount points of the file systems that were full when the step failed.
+	FullDisks []string `json:"fullDisks,omitempty"`
 }
 
 // ReadVerdict reads a verdict file. It returns fs.ErrNotExist if there is none.

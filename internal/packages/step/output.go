@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -26,7 +27,7 @@ const (
 // output copies a step's output to the journal, the log files and the tail buffers.
 type output struct {
 	mu        sync.Mutex
-	remaining int64 // bytes that may still be written
+	remaining int64 // bytes that may still be written to the log
 	dropped   int64
 	// tail is the end of both streams, and errTail that of stderr.
 	tail, errTail []byte
@@ -76,16 +77,20 @@ func (s *stream) Write(p []byte) (int, error) {
 	if s.isErr {
 		s.out.errTail = appendTail(s.out.errTail, p)
 	}
-	take := p[:min(int64(len(p)), s.out.remaining)]
-	s.out.remaining -= int64(len(take))
-	if s.out.dropped += int64(len(p) - len(take)); s.out.remaining == 0 && len(take) > 0 {
-		take = append(bytes.Clone(take), "\n(output limit reached, the rest is dropped)\n"...)
-	}
-	if len(take) == 0 {
+	if s.out.remaining <= 0 {
+		s.out.dropped += int64(len(p))
 		return len(p), nil
 	}
-	s.out.write(s.out.journal, take)
-	tagged := s.tagged(take)
+	tagged, taken := s.tagged(p, s.out.remaining)
+	s.out.remaining -= int64(len(tagged))
+	s.out.dropped += int64(len(p) - taken)
+	s.out.write(s.out.journal, p[:taken])
+	if s.out.remaining <= 0 {
+		notice := []byte("\n(output limit reached, the rest is dropped)\n")
+		s.out.write(s.out.journal, notice)
+		taggedNotice, _ := s.tagged(notice, math.MaxInt64)
+		tagged = append(tagged, taggedNotice...)
+	}
 	s.out.write(s.out.log, tagged)
 	if s.isErr {
 		s.out.write(s.out.errlog, tagged)
@@ -93,22 +98,21 @@ func (s *stream) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-func (s *stream) tagged(p []byte) []byte {
-	var b bytes.Buffer
-	for len(p) > 0 {
+// tagged prefixes each line of p, until the result has reached a limit. It also returns how much of p that has taken.
+func (s *stream) tagged(p []byte, limit int64) (out []byte, taken int) {
+	prefix := s.tag + s.out.now().Format(timestampFormat) + " "
+	for line := range bytes.Lines(p) {
+		if int64(len(out)) >= limit {
+			break
+		}
 		if !s.midLine {
-			fmt.Fprintf(&b, "%s%s ", s.tag, s.out.now().Format(timestampFormat))
-			s.midLine = true
+			out = append(out, prefix...)
 		}
-		line, rest, ended := bytes.Cut(p, []byte("\n"))
-		b.Write(line)
-		if ended {
-			b.WriteByte('\n')
-			s.midLine = false
-		}
-		p = rest
+		line = line[:min(int64(len(line)), max(limit-int64(len(out)), 0))]
+		out, taken = append(out, line...), taken+len(line)
+		s.midLine = out[len(out)-1] != '\n'
 	}
-	return b.Bytes()
+	return out, taken
 }
 
 // write records the first error of each destination and then stops writing to it.

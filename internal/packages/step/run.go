@@ -24,6 +24,9 @@ import (
 // them with the unit.
 const outputWaitDelay = time.Second
 
+// maxVerdict is the size of a verdict file in which each byte of the tail needs an escape.
+const maxVerdict = 8 * TailSize
+
 // Run runs an order and writes its verdict. The step's output is also written to journal. When stop is done, Run sends
 // SIGTERM to the step's process group and waits for it without a timeout; the caller must enforce one.
 //
@@ -34,6 +37,7 @@ func Run(stop context.Context, o Order, journal io.Writer) (Verdict, error) {
 	if err := o.claim(v.Invocation); err != nil {
 		return v, err
 	}
+	_ = statefile.Reserve(o.Verdict, maxVerdict) // the step may fill the disk; without the space, the write is still tried
 	out, err := openOutput(o, journal)
 	if err != nil { // run the step even without a log
 		out.errs = append(out.errs, err)
@@ -46,11 +50,14 @@ func Run(stop context.Context, o Order, journal io.Writer) (Verdict, error) {
 		fmt.Fprintf(&stream{out: out, tag: "[err]", isErr: true}, "fettle: %v\n", err)
 	}
 	v.FinishedAt, v.Duration = time.Now(), time.Since(v.StartedAt)
+	if !v.Succeeded {
+		v.FullDisks = fullDisks()
+	}
 	var logErr error
-	if v.Tail, v.Dropped, logErr = out.close(); logErr != nil && v.Error == "" {
+	if v.Tail, v.Dropped, logErr = out.close(); logErr != nil && v.Error == "" && len(v.FullDisks) == 0 {
 		v.Error = fmt.Sprintf("the step's log is incomplete: %v", logErr)
 	}
-	return v, statefile.Write(o.Verdict, format, v)
+	return v, statefile.WriteReserved(o.Verdict, format, v)
 }
 
 func (v *Verdict) run(stop context.Context, o Order, out *output) error {
@@ -60,7 +67,7 @@ func (v *Verdict) run(stop context.Context, o Order, out *output) error {
 	}
 	defer release()
 	if o.Tree != "" {
-		return v.installTree(stop, o.Tree, out)
+		return v.installTree(stop, tree{Dir: o.Tree, Original: o.OriginalTree}, out)
 	}
 	if err := allowExec(filepath.Dir(o.hostCommandPath())); err != nil {
 		return err
@@ -142,13 +149,13 @@ func syncDirs(all []string) error {
 }
 
 // installTree copies a tree over the host's root and records the result as if it were a command.
-func (v *Verdict) installTree(stop context.Context, tree string, out *output) error {
+func (v *Verdict) installTree(stop context.Context, from tree, out *output) error {
 	host, err := hostfs.Open("/")
 	if err != nil {
 		return err
 	}
 	defer func() { _ = host.Close() }() // used only to resolve paths
-	err = copyTree(stop, tree, host)
+	err = copyTree(stop, from, host)
 	v.Stopped = errors.Is(err, context.Canceled)
 	if v.Exit, v.Succeeded = 0, err == nil; err != nil {
 		v.Exit = 1

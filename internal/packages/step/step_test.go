@@ -7,7 +7,9 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"reflect"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"syscall"
@@ -18,7 +20,9 @@ import (
 	"github.com/fettle-dev/fettle/internal/packages/step"
 	"github.com/fettle-dev/fettle/internal/statefile"
 	"github.com/fettle-dev/fettle/test/await"
+	"github.com/fettle-dev/fettle/test/must"
 	"github.com/fettle-dev/fettle/test/programs"
+	"github.com/fettle-dev/fettle/test/smalldisk"
 	"github.com/fettle-dev/fettle/test/tier"
 )
 
@@ -142,11 +146,31 @@ func TestOutputOverLimitIsDropped(t *testing.T) {
 	o := shellOrder(t, "head -c 300000000 /dev/zero; echo end")
 	o.Output = 1000
 	v, journal := run(t, o)
-	if !v.Succeeded || v.Dropped != 300000004-1000 || !strings.HasSuffix(v.Tail, "\x00end\n") || len(v.Tail) != 4<<10 {
+	if !v.Succeeded || v.Dropped != 300000004-1000+int64(len("[out]2006-01-02T15:04:05.000000 ")) || !strings.HasSuffix(v.Tail, "\x00end\n") || len(v.Tail) != 4<<10 {
 		t.Errorf("got %d dropped bytes and a tail of %d bytes", v.Dropped, len(v.Tail))
 	}
 	if len(journal) > 1100 || !strings.HasSuffix(journal, "(output limit reached, the rest is dropped)\n") {
 		t.Errorf("the journal has %d bytes, want at most 1100 with a final truncation notice", len(journal))
+	}
+}
+
+func TestLogLimitCountsThePrefixes(t *testing.T) {
+	o := shellOrder(t, "yes | head -c 1M >&2")
+	o.Output = 100_000
+	run(t, o)
+	for _, name := range []string{o.Log, o.Log + ".err"} {
+		if log := must.Value(os.ReadFile(name)); len(log) < 100_000 || len(log) > 100_200 || !bytes.HasSuffix(log, []byte("the rest is dropped)\n")) {
+			t.Errorf("%s has %d bytes, and ends with %q", name, len(log), log[len(log)-80:])
+		}
+	}
+}
+
+func TestVerdictOfAStepThatFillsTheDiskNamesIt(t *testing.T) {
+	disk := smalldisk.Ext4(t, "16M")
+	o := shellOrder(t, "head -c 5000 /dev/zero; for n in 1 2 3; do cat /dev/zero >>filler; sync -f .; done; exit 1")
+	o.Dir, o.Log, o.Verdict = disk, filepath.Join(disk, "log"), filepath.Join(disk, "verdict")
+	if v, _ := run(t, o); v.Succeeded || v.Exit != 1 || !slices.Contains(v.FullDisks, disk) {
+		t.Errorf("exit status %d, full disks %q", v.Exit, v.FullDisks)
 	}
 }
 
@@ -173,7 +197,7 @@ func TestStopWaitsForStepToExit(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if got := (step.Verdict{Exit: v.Exit, Signal: v.Signal, Stopped: v.Stopped}); got != tc.want {
+			if got := (step.Verdict{Exit: v.Exit, Signal: v.Signal, Stopped: v.Stopped}); !reflect.DeepEqual(got, tc.want) {
 				t.Errorf("%+v", v)
 			}
 		})

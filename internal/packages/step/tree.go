@@ -11,8 +11,7 @@ import (
 	"path"
 	"path/filepath"
 	"slices"
-	"syscall"
-	"time"
+	"strings"
 
 	"golang.org/x/sys/unix"
 
@@ -22,12 +21,23 @@ import (
 // errLoop is returned for a symlink that points to one of its parent directories.
 var errLoop = errors.New("symlink points to one of its parent directories")
 
+// WriteByOthers are the permissions that no entry of a package's directory has, because root runs its files.
+const WriteByOthers fs.FileMode = 0o022
+
+// tree is the root_dir of a package.
+type tree struct {
+	// Dir is in the package's directory. Original is in the image, where the entries still have WriteByOthers. It may be "".
+	Dir, Original string
+}
+
 // treeCopier copies a tree over a host's root in the way that packages expect. Symlinks in the tree are followed. The
 // host's structure is preserved: existing directories keep their mode and owner, and a directory or file behind a
 // symlink, such as /bin with a merged /usr, is written through the symlink.
 type treeCopier struct {
-	stop context.Context
-	host *hostfs.Root
+	tree
+	stop   context.Context
+	host   *hostfs.Root
+	mounts bindMounts
 	// ancestors are the source directories above the current one. No symlink may point to them.
 	ancestors []fs.FileInfo
 	// fileSystems maps each file system that the copy touches to a path on it.
@@ -36,14 +46,14 @@ type treeCopier struct {
 
 // copyTree copies the contents of a directory over a host's root. If it returns nil, everything is synced to disk. This
 // includes files that were already up to date, because an interrupted copy may have written them without syncing.
-func copyTree(stop context.Context, from string, host *hostfs.Root) error {
+func copyTree(stop context.Context, from tree, host *hostfs.Root) error {
 	return copyTreeWithSync(stop, from, host, syncFileSystem)
 }
 
 // copyTreeWithSync is copyTree with a custom sync function, which is called with one path on each file system.
-func copyTreeWithSync(stop context.Context, from string, host *hostfs.Root, sync func(name string) error) error {
-	l := &treeCopier{stop: stop, host: host, fileSystems: map[uint64]string{}}
-	if err := l.copyEntries(from, "/"); err != nil {
+func copyTreeWithSync(stop context.Context, from tree, host *hostfs.Root, sync func(name string) error) error {
+	l := &treeCopier{tree: from, stop: stop, host: host, fileSystems: map[uint64]string{}}
+	if err := l.copyEntries(from.Dir, "/"); err != nil {
 		return err
 	}
 	for _, at := range l.fileSystems {
@@ -100,9 +110,9 @@ func (c *treeCopier) copyEntry(from, to string) error {
 	}
 	switch {
 	case info.IsDir():
-		err = c.ensureDir(info, at)
+		err = c.ensureDir(c.modeOf(from, info), at)
 	case info.Mode().IsRegular():
-		err = c.ensureFile(from, info, c.host.Path(at))
+		err = c.ensureFile(hostFile{from: from, to: c.host.Path(at), source: info, mode: c.modeOf(from, info)})
 	default:
 		err = fmt.Errorf("copy %s: not a regular file or directory; links in root_dir are followed, so create a link in a step with ln -s", from)
 	}
@@ -126,7 +136,7 @@ func (c *treeCopier) trackFileSystem(at string) error {
 }
 
 // ensureDir creates a directory if the host does not have it.
-func (c *treeCopier) ensureDir(info fs.FileInfo, to string) error {
+func (c *treeCopier) ensureDir(mode fs.FileMode, to string) error {
 	at := c.host.Path(to)
 	switch existing, err := os.Lstat(at); {
 	case err == nil && existing.IsDir():
@@ -139,70 +149,41 @@ func (c *treeCopier) ensureDir(info fs.FileInfo, to string) error {
 	if err := os.Mkdir(at, 0o700); err != nil {
 		return err
 	}
-	return os.Chmod(at, info.Mode()) // regardless of the umask
+	return os.Chmod(at, mode) // regardless of the umask
 }
 
-// ensureFile writes a file unless it is already up to date. An existing file keeps its owner.
-func (c *treeCopier) ensureFile(from string, info fs.FileInfo, at string) error {
-	existing, err := os.Lstat(at)
+// ensureFile writes a file unless it is already up to date.
+func (c *treeCopier) ensureFile(f hostFile) error {
+	existing, err := os.Lstat(f.to)
 	switch {
-	case err == nil && !existing.Mode().IsRegular(): // opening a FIFO would block, and a device must not be overwritten
-		return fmt.Errorf("write %s: path exists on the host with a different file type", at)
-	case err == nil && existing.Mode() == info.Mode() && existing.Size() == info.Size():
-		if same, err := SameContent(from, at); err != nil || same {
-			return err
-		}
-	case err != nil && !errors.Is(err, fs.ErrNotExist):
+	case errors.Is(err, fs.ErrNotExist):
+	case err != nil:
 		return err
+	case !existing.Mode().IsRegular(): // opening a FIFO would block, and a device must not be overwritten
+		return fmt.Errorf("write %s: path exists on the host with a different file type", f.to)
+	case existing.Size() == f.source.Size():
+		switch same, err := SameContent(f.from, f.to); {
+		case err != nil, same && existing.Mode() == f.mode:
+			return err
+		case same:
+			return os.Chmod(f.to, f.mode)
+		}
 	}
-	return c.writeFile(from, info, at)
+	f.existing = existing
+	if err := f.write(&c.mounts); err != nil {
+		return fmt.Errorf("write %s: %w", f.to, err)
+	}
+	return nil
 }
 
-// writeFile overwrites a file in place, so that it keeps its hard links, labels and bind mounts. A running binary
-// cannot be overwritten, so it is replaced by a rename.
-func (c *treeCopier) writeFile(from string, info fs.FileInfo, at string) error {
-	out, err := os.OpenFile(at, os.O_CREATE|os.O_WRONLY|os.O_TRUNC, 0o600)
-	if !errors.Is(err, syscall.ETXTBSY) {
-		if err != nil {
-			return err
-		}
-		return writeAndClose(out, from, info)
-	}
-	previous, err := os.Stat(at)
-	if err != nil {
-		return err
-	}
-	out, err = os.CreateTemp(filepath.Dir(at), ".fettle-")
-	if err != nil {
-		return err
-	}
-	defer func() { _ = os.Remove(out.Name()) }() // exists only after an error
-	if owner, ok := previous.Sys().(*syscall.Stat_t); ok {
-		if err := out.Chown(int(owner.Uid), int(owner.Gid)); err != nil {
-			return errors.Join(err, out.Close())
+// modeOf returns the mode that an entry gets on the host. That is the image's, unless a step has changed it.
+func (c *treeCopier) modeOf(from string, info fs.FileInfo) fs.FileMode {
+	if c.Original != "" {
+		if original, err := os.Stat(c.Original + strings.TrimPrefix(from, c.Dir)); err == nil && original.Mode()&^WriteByOthers == info.Mode() {
+			return original.Mode()
 		}
 	}
-	if err := writeAndClose(out, from, info); err != nil {
-		return err
-	}
-	return os.Rename(out.Name(), at)
-}
-
-// writeAndClose copies the content, mode and modification time of a file to out, and closes out.
-func writeAndClose(out *os.File, from string, info fs.FileInfo) (err error) {
-	defer func() { err = errors.Join(err, out.Close()) }()
-	in, err := os.Open(from)
-	if err != nil {
-		return err
-	}
-	defer in.Close()
-	if _, err := io.Copy(out, in); err != nil {
-		return err
-	}
-	if err := out.Chmod(info.Mode()); err != nil {
-		return err
-	}
-	return os.Chtimes(out.Name(), time.Time{}, info.ModTime())
+	return info.Mode()
 }
 
 // SameContent compares two files of the same size.

@@ -141,7 +141,7 @@ func unpack(layout, store string) (t childResult, err error) {
 		return t, err
 	}
 	began := time.Now()
-	if _, err := s.Unpack(context.Background(), found); err != nil {
+	if _, err := s.Unpack(context.Background(), found, image.Hooks{}); err != nil {
 		return t, err
 	}
 	t.Took = time.Since(began)

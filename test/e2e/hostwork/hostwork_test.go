@@ -45,6 +45,11 @@ exec /srv/usr/lib*/ld-linux-*.so.* --library-path "/srv/usr/lib/$(uname -m)-linu
 
 func newHost(t *testing.T, config string, more ...machines.File) *host {
 	t.Helper()
+	return newHostWith(t, config, nil, more...)
+}
+
+func newHostWith(t *testing.T, config string, binds []machines.Bind, more ...machines.File) *host {
+	t.Helper()
 	tier.Root(t)
 	shipped, err := os.ReadFile("../../../packaging/systemd/" + unit)
 	if err != nil {
@@ -52,12 +57,12 @@ func newHost(t *testing.T, config string, more ...machines.File) *host {
 	}
 	h := &host{t: t, Machine: machines.ForTest(t, machines.Options{
 		Name: "worked",
-		Binds: []machines.Bind{
+		Binds: append([]machines.Bind{
 			{Source: programs.Path(t, "nodeagent"), Target: "/usr/bin/nodeagent"},
 			{Source: programs.Path(t, "fettle-step"), Target: "/usr/bin/fettle-step"},
 			{Source: stack.ScriptsPackage(t, "1.1.1", ran), Target: "/images/scripts"},
 			{Source: "/usr", Target: "/srv/usr"},
-		},
+		}, binds...),
 		Files: append([]machines.File{
 			{Path: "/etc/systemd/system/" + unit, Text: string(shipped)},
 			{Path: "/etc/fettle/nodeagent.yaml", Text: config, Mode: 0o600},

@@ -203,9 +203,19 @@ func TestRejectedSpecKeepsPreviousWork(t *testing.T) {
 		if got := describeStates(o, nil, 0); got != "a Gone waits Held" {
 			t.Errorf("%s: %s", name, got)
 		}
+		if work := o.Compile(plan.Facts{}, plan.DefaultOptions(), nil, start).Works()[0]; work.Removed != (name == "") {
+			t.Errorf("%s: removed is %t", name, work.Removed)
+		}
 		if back := o.Update(prev); back.Work[0].Gone || back.Rejection.Reason != "" {
 			t.Errorf("%s: a valid spec does not restore the work: %+v", name, back)
 		}
+	}
+}
+
+func TestRunnerLearnsOfARollback(t *testing.T) {
+	o := plan.CachedSpec{}.Update(snapshotOf(plannedWork("a"), plannedWork("b", func(p *fettlev1alpha1.PlannedWork) { p.Rollback = true })))
+	if works := o.Compile(plan.Facts{}, plan.DefaultOptions(), nil, start).Works(); works[0].Rollback || !works[1].Rollback {
+		t.Errorf("got %+v", works)
 	}
 }
 

@@ -67,7 +67,9 @@ func (o CachedSpec) Compile(facts Facts, options Options, progress map[string]Pr
 	c := &compiler{facts: facts, o: options, now: now}
 	var plan Plan
 	for _, w := range o.Work {
-		plan.NodeWrights = append(plan.NodeWrights, c.compileItem(w, string(o.NodeUID), progress[w.Planned.NodeWright]))
+		n := c.compileItem(w, string(o.NodeUID), progress[w.Planned.NodeWright])
+		n.Work.Removed = w.Gone && o.Rejection == Rejection{} // a rejected spec may still have it
+		plan.NodeWrights = append(plan.NodeWrights, n)
 	}
 	return plan
 }

@@ -166,6 +166,7 @@ func (c *compiler) compileEntry(e Entry, p Progress) NodeWright {
 		n.State, n.Message, n.After = c.stateOf(e, work.Plan, p)
 	}
 	n.Work.Plan.Admitted, n.Work.Plan.Drained = n.State == Active || n.State == Complete, true
+	n.Work.Removed = e.Gone || n.State == NotSelected
 	n.Work.Plan.Hold = !n.Work.Plan.Admitted && n.State != Waiting
 	if c.blocker == nil && n.blocksLater() {
 		c.blocker = &n

@@ -83,6 +83,9 @@ func TestCompileStates(t *testing.T) {
 			var got []string
 			for _, n := range result.NodeWrights {
 				got = append(got, strings.TrimSpace(n.Name+" "+string(n.State)+" "+n.After))
+				if n.Work.Removed != (n.State == plan.Gone || n.State == plan.NotSelected) {
+					t.Errorf("%s: removed is %t", n.Name, n.Work.Removed)
+				}
 				mayStart := n.State == plan.Active || n.State == plan.Complete
 				if choice := stages.Next(n.Work.Plan, stages.Host{}, start); (len(choice.Tasks) > 0) != mayStart {
 					t.Errorf("%s: tasks %v", n.Name, choice.Tasks)

@@ -24,7 +24,7 @@ const minGrace = time.Second
 func (c *compiler) compileWork(o WorkItem) (execute.Work, error) {
 	p := o.Planned
 	w := execute.Work{
-		NodeWright: p.NodeWright, UID: string(p.UID), Generation: p.Generation, Admission: o.ActiveAdmission,
+		NodeWright: p.NodeWright, UID: string(p.UID), Generation: p.Generation, Admission: o.ActiveAdmission, Rollback: p.Rollback,
 		Plan: stages.Plan{Serial: p.Serial, Limits: c.o.Limits}, Packages: map[string]execute.Package{},
 	}
 	sorted := slices.SortedFunc(slices.Values(p.Packages), func(a, b fettlev1alpha1.PlannedPackage) int { return cmp.Compare(a.Name, b.Name) })

@@ -68,7 +68,7 @@ func (n *node) pull(registry, digest string) error {
 	}
 	store, err := image.Open(n.t.TempDir(), image.Limits{Bytes: 1 << 20, Entries: 10})
 	must.NoError(n.t, err)
-	_, err = store.Unpack(n.t.Context(), found)
+	_, err = store.Unpack(n.t.Context(), found, image.Hooks{})
 	return err
 }
 

@@ -1,0 +1,47 @@
+package execute
+
+import (
+	"os/exec"
+	"testing"
+
+	"github.com/fettle-dev/fettle/internal/host/hostfs"
+	"github.com/fettle-dev/fettle/test/must"
+	"github.com/fettle-dev/fettle/test/tier"
+)
+
+func TestStoredPackageDirsLoseTheWriteAccessOfOthers(t *testing.T) {
+	tier.Root(t)
+	dir := t.TempDir()
+	shell := func(script string) string {
+		cmd := exec.Command("sh", "-ec", script)
+		cmd.Dir = dir
+		out, err := cmd.CombinedOutput()
+		if err != nil {
+			t.Fatalf("%v: %s", err, out)
+		}
+		return string(out)
+	}
+	shell(`umask 0; mkdir -p packages/gpu/spool packages/gpu/pkg/steps; touch outside; cd packages/gpu/pkg
+		touch config.json steps/run steps/planted; chmod 777 steps/run
+		ln -s ../../../outside link; ln -s /tmp/mine planted-link; chown -h 1000 steps/planted planted-link; chmod 4777 steps/planted
+		mkdir -m 755 closed; mkdir closed/service; touch closed/service/data; chown -R 1000 closed/service`)
+	host := must.Value(hostfs.Open(dir))
+	defer host.Close()
+	must.NoError(t, ProtectPackageDirs(host, "/packages"))
+	must.NoError(t, ProtectPackageDirs(host, "/absent"))
+	const want = `../../outside 666 0
+pkg 755 0
+pkg/closed 755 0
+pkg/closed/service 777 1000
+pkg/closed/service/data 666 1000
+pkg/config.json 644 0
+pkg/link 777 0
+pkg/steps 755 0
+pkg/steps/planted 755 0
+pkg/steps/run 755 0
+spool 777 0
+`
+	if got := shell(`cd packages/gpu; find * ../../outside -printf '%p %m %U\n' | LC_ALL=C sort`); got != want {
+		t.Errorf("got\n%swant\n%s", got, want)
+	}
+}
