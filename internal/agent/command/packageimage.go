@@ -6,6 +6,7 @@ import (
 	"encoding/hex"
 	"fmt"
 	"io"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"strings"
@@ -14,11 +15,15 @@ import (
 	"github.com/google/go-containerregistry/pkg/v1/tarball"
 	"github.com/spf13/cobra"
 
+	"github.com/fettle-dev/fettle/internal/agent/work"
 	"github.com/fettle-dev/fettle/internal/agent/work/plan"
 	"github.com/fettle-dev/fettle/internal/agent/work/plandir/edit"
+	"github.com/fettle-dev/fettle/internal/host/hostfs"
 	"github.com/fettle-dev/fettle/internal/imagebuild"
 	"github.com/fettle-dev/fettle/internal/nodewright"
 	"github.com/fettle-dev/fettle/internal/packages/authoring"
+	"github.com/fettle-dev/fettle/internal/packages/space"
+	"github.com/fettle-dev/fettle/internal/packages/stages"
 	"github.com/fettle-dev/fettle/internal/statefile"
 )
 
@@ -34,6 +39,9 @@ func (p *localPlan) storeImage(cmd *cobra.Command, source string, d edit.Documen
 	dir := filepath.Join(p.config.Work.StateDir, imageFilesDir)
 	if err := statefile.MkdirAll(dir, 0o700); err != nil {
 		return "", err
+	}
+	if err := p.checkRoom(dir, source, d, pkg); err != nil {
+		return "", fmt.Errorf("no room for a copy of %s: %w", source, err)
 	}
 	to, err := os.CreateTemp(dir, ".copy-*")
 	if err != nil {
@@ -55,6 +63,28 @@ func (p *localPlan) storeImage(cmd *cobra.Command, source string, d edit.Documen
 	kept = filepath.Join(dir, kept)
 	p.explainRerun(cmd.ErrOrStderr(), d, pkg, kept)
 	return kept, os.Rename(to.Name(), kept)
+}
+
+// checkRoom returns an error unless an archive of source fits into dir beside the agent's reserve.
+func (p *localPlan) checkRoom(dir, source string, d edit.Document, pkg string) error {
+	source, _ = filepath.EvalSymlinks(source) // the copy reports an error
+	size := space.OfTree(source, func(_ string, info fs.FileInfo) space.Size { return space.Size{Bytes: info.Size()} })
+	need, settings := space.Need{Dir: dir, Size: size}, p.config.Work.Images
+	if space.IsSmall(need) {
+		return nil // the agent decides whether the package may run
+	}
+	host, err := hostfs.Open(p.config.HostRoot)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = host.Close() }() // only read from
+	reserve := space.Reserve{Bytes: int64(settings.Reserve), Watched: work.WatchedDirs(settings, host)}
+	at, _ := p.dir.Locate(d.Object.Name) // apply reports an error
+	isDowngrade := at.Current != nil && stages.CompareVersions(d.Object.Spec.Packages[pkg].Version, at.Current.Spec.Packages[pkg].Version) < 0
+	if isDowngrade {
+		reserve = reserve.ForFix()
+	}
+	return reserve.Check(need)
 }
 
 // archiveImage copies an archive, or archives an OCI layout. It returns the name for the result.

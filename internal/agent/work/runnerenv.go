@@ -13,8 +13,10 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/fettle-dev/fettle/internal/agent/api"
+	"github.com/fettle-dev/fettle/internal/agent/config"
 	"github.com/fettle-dev/fettle/internal/agent/work/plan"
 	"github.com/fettle-dev/fettle/internal/agent/work/plandir"
+	"github.com/fettle-dev/fettle/internal/host/hostfs"
 	"github.com/fettle-dev/fettle/internal/host/hostlayout"
 	"github.com/fettle-dev/fettle/internal/host/systemd"
 	"github.com/fettle-dev/fettle/internal/nodewright"
@@ -206,7 +208,7 @@ func (s *runnerEnv) openRunner() error {
 		Environment: execute.Environment{
 			Host: o.Host, Units: o.Systemd, StateDir: o.Config.StateDir, Root: o.Config.PackageRoot, Logs: o.Config.LogRoot,
 			Registry: newRegistry(o.Config.Images, o.Host, o.Systemd, o.Version, s.cache), Boot: o.Boot, Uptime: uptime, Log: o.Log,
-			Reserve: int64(o.Config.Images.Reserve), WatchedDirs: s.watchedDirs(),
+			Reserve: int64(o.Config.Images.Reserve), WatchedDirs: func() []string { return WatchedDirs(o.Config.Images, o.Host) },
 		},
 		OnChange: func(string) { s.w.trigger() }, BeforeInterrupt: s.beforeInterrupt, OnTaskEnd: s.w.counts.record, OnTaskStart: o.OnTaskStart,
 		BeforeReboot: s.w.beforeReboot, IgnoreInhibitors: o.Config.IgnoreInhibitors, ReapplyOnReboot: o.Config.ReapplyOnReboot,
@@ -222,20 +224,17 @@ func (s *runnerEnv) openRunner() error {
 	return nil
 }
 
-// watchedDirs returns the value of execute.Environment.WatchedDirs. A reserve that the user has changed replaces the kubelet's thresholds.
-func (s *runnerEnv) watchedDirs() func() []string {
-	host := s.w.o.Host
-	if s.w.o.Config.Images.Reserve != space.DefaultReserve {
+// WatchedDirs returns the value of space.Reserve.Watched. A reserve that the user has changed replaces the kubelet's thresholds.
+func WatchedDirs(c config.Images, host *hostfs.Root) (all []string) {
+	if c.Reserve != space.DefaultReserve {
 		return nil
 	}
-	return func() (all []string) {
-		for _, dir := range hostlayout.ReadDirs(host).Watched() {
-			if resolved, err := host.Resolve(dir); err == nil {
-				all = append(all, host.Path(resolved))
-			}
+	for _, dir := range hostlayout.ReadDirs(host).Watched() {
+		if resolved, err := host.Resolve(dir); err == nil {
+			all = append(all, host.Path(resolved))
 		}
-		return all
 	}
+	return all
 }
 
 // planFile returns the name of the stored plan file, or "" if there is none. A host that has joined a cluster may still

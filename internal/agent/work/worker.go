@@ -131,7 +131,7 @@ func (w *Worker) Run(ctx context.Context) {
 	if err := (logs.Files{Host: w.o.Host, Logs: w.o.Config.LogRoot}).MakePrivate(); err != nil {
 		w.o.Log.Warn("cannot make the logs of steps private", "error", err)
 	}
-	if err := execute.ProtectPackageDirs(w.o.Host, w.o.Config.PackageRoot); err != nil {
+	if err := execute.ProtectPackageDirs(w.o.Host, w.o.Config.PackageRoot, w.o.Log); err != nil {
 		w.o.Log.Warn("cannot remove the write access of other users from package directories", "error", err)
 	}
 	for ctx.Err() == nil {

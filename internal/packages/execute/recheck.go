@@ -59,7 +59,7 @@ func (e *Executor) Recheck(ctx context.Context, request RecheckRequest) (Recheck
 	defer stop()
 	release := s.pinImage(s.unpacked.Digest)
 	defer release()
-	if err := s.restoreDeletedFiles(); err != nil {
+	if err := s.restoreFiles(ctx); err != nil {
 		return Recheck{}, err
 	}
 	if err := s.loadPackage(); err != nil {
@@ -107,12 +107,28 @@ func (e *Executor) Unpack(ctx context.Context, w Work, task stages.Task) error {
 	return nil
 }
 
-// restoreDeletedFiles restores the image's files that a stage deleted after an earlier stage's check had used them.
-func (s *execution) restoreDeletedFiles() error {
+// restoreFiles restores the image's files that a stage deleted after an earlier stage's check had used them. It writes the whole
+// directory again if its marker does not name the image, because other users could change it.
+func (s *execution) restoreFiles(ctx context.Context) error {
 	dir := s.Dirs(s.work).Copy(s.work.Resource(s.task))
-	unpacked, stored := s.Images.Get(s.unpacked.Digest)
-	if present, err := s.Files().exists(dir); !present || !stored { // the image cannot replace the configuration
+	if present, err := s.Files().exists(dir); !present { // the image cannot replace the configuration
 		return err
+	}
+	unpacked, stored := s.Images.Get(s.unpacked.Digest)
+	switch marked, _, err := s.Files().readCopyMarker(dir); {
+	case err != nil:
+		return err
+	case marked != s.unpacked.Digest:
+		if s.unpacked = unpacked; !stored {
+			release, err := s.obtainImage(ctx)
+			if err != nil {
+				return err
+			}
+			defer release() // the directory's record keeps it
+		}
+		return s.writePackageDir(dir, s.work.Resource(s.task))
+	case !stored:
+		return nil
 	}
 	s.unpacked = unpacked
 	if err := s.copyImage(dir, restoreMissing); err != nil {

@@ -41,6 +41,10 @@ func (s *execution) claimKey() claimKey { return claimKey{s.work.NodeWright, s.t
 func (s *execution) checkSpace(isSmall bool, needs []space.Need) error {
 	reserve := space.Reserve{Bytes: s.Reserve, HostRoot: s.Host.Path("/")}
 	if isSmall || s.undoes() {
+		reserve = reserve.ForFix()
+		if _, isInstalled := s.store.Copy(s.work.NodeWright, s.task.Name, s.task.Version); isInstalled {
+			reserve.Bytes = 0 // the new directory takes the place of the old one
+		}
 		return reserve.Check(needs...)
 	}
 	if s.watched == nil && s.WatchedDirs != nil {
@@ -167,7 +171,7 @@ func (s *execution) packageDirPath() string {
 // missingSpace returns the size of the entries of a tree that its copy lacks, or has with another length.
 func missingSpace(from, to string) space.Size {
 	_, absent := os.Lstat(to)
-	return sumTree(from, func(source string, info fs.FileInfo) space.Size {
+	return space.OfTree(from, func(source string, info fs.FileInfo) space.Size {
 		if absent == nil {
 			existing, err := os.Lstat(to + strings.TrimPrefix(source, from))
 			if err == nil && (info.IsDir() || existing.Size() == info.Size()) {
@@ -180,21 +184,10 @@ func missingSpace(from, to string) space.Size {
 
 // storedSize returns the size of an unpacked image, in which hard links share their file.
 func storedSize(root string) space.Size {
-	return sumTree(root, func(_ string, info fs.FileInfo) space.Size {
+	return space.OfTree(root, func(_ string, info fs.FileInfo) space.Size {
 		st, _ := info.Sys().(*syscall.Stat_t)
 		return space.OfEntry(info.Mode(), info.Size()/int64(max(st.Nlink, 1)))
 	})
-}
-
-// sumTree adds up the sizes of a tree's entries. It skips what it cannot read, because the copy reports that.
-func sumTree(root string, sizeOf func(string, fs.FileInfo) space.Size) (sum space.Size) {
-	_ = filepath.Walk(root, func(at string, info fs.FileInfo, err error) error {
-		if err == nil {
-			sum = sum.Plus(sizeOf(at, info))
-		}
-		return nil
-	})
-	return sum
 }
 
 // rootDirNeeds returns the size of the files of a package's root_dir that the host lacks or has with other content, for each file

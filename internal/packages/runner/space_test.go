@@ -136,6 +136,11 @@ func TestFilesMustFitBeforeTheDrain(t *testing.T) {
 		{name: "a rollback", packages: []string{"driver"}, free: -100, change: func(_ *Runner, w *execute.Work) { w.Rollback = true }},
 		{name: "a downgrade", packages: []string{"driver"}, free: -100, change: downgrade},
 		{name: "an uninstall", packages: []string{"driver"}, free: -100, change: uninstall},
+		{name: "a small package has at most the default reserve", packages: []string{"fix"}, free: 45, change: func(r *Runner, _ *execute.Work) { r.Reserve = 20 << 30 }},
+		{name: "the uninstall of a copied package has no reserve", packages: []string{"driver"}, free: -1000, change: func(r *Runner, w *execute.Work) {
+			uninstall(r, w)
+			must.NoError(t, r.store.SetCopy("gpu", execute.PackageCopy{Resource: w.Resource(stages.Task{Name: "driver", Version: "1.0.0"})}))
+		}},
 		{name: "a rollback keeps the reserve", packages: []string{"driver"}, free: -675, missing: "(work.images.reserve)", change: downgrade},
 	} {
 		t.Run(tc.name, func(t *testing.T) {

@@ -42,6 +42,17 @@ func OfEntry(mode fs.FileMode, length int64) Size {
 	return Size{Files: 1}
 }
 
+// OfTree adds up the sizes of a tree's entries. It skips what it cannot read, because the copy of the tree reports that.
+func OfTree(root string, sizeOf func(path string, info fs.FileInfo) Size) (sum Size) {
+	_ = filepath.Walk(root, func(at string, info fs.FileInfo, err error) error {
+		if err == nil {
+			sum = sum.Plus(sizeOf(at, info))
+		}
+		return nil
+	})
+	return sum
+}
+
 // Plus returns the sum of two sizes.
 func (s Size) Plus(other Size) Size { return Size{s.Bytes + other.Bytes, s.Files + other.Files} }
 
@@ -66,6 +77,11 @@ type Reserve struct {
 	Watched []string
 	// HostRoot is the host's root in this process. Errors name paths without it.
 	HostRoot string
+}
+
+// ForFix returns the reserve for a small package, an uninstall or a rollback, which may be what frees the disk.
+func (r Reserve) ForFix() Reserve {
+	return Reserve{Bytes: min(r.Bytes, DefaultReserve), HostRoot: r.HostRoot}
 }
 
 // Shortage is the error for needs that do not fit. It matches unix.ENOSPC.
@@ -164,7 +180,7 @@ func (d *disk) shortage(reserve int64) string {
 	if d.watched {
 		keep.Files = d.total.Files * evictionInodePercent / 100
 		if threshold := d.total.Bytes * evictionPercent / 100; threshold > keep.Bytes {
-			keep.Bytes, why = threshold, fmt.Sprintf("%d%%, below which the kubelet evicts pods; %s overrides it", evictionPercent, setting)
+			keep.Bytes, why = threshold, fmt.Sprintf("%d%%, below which the kubelet evicts pods; another value of %s overrides it", evictionPercent, setting)
 		}
 	}
 	if missing := d.needed.Bytes - (d.free.Bytes - keep.Bytes); missing > 0 && d.total.Bytes > 0 && d.needed.Bytes > 0 {

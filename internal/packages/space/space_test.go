@@ -26,7 +26,7 @@ func TestCheck(t *testing.T) {
 		{
 			"needs on one file system add up", []space.Need{need(kubelet, 4000), need(other, 4000), forRootDir(need(kubelet, 4600))},
 			"100 MiB are missing on the file system of " + kubelet + ": packages need 8600 MiB, and 10000 MiB are free, of which 1500 MiB must stay free " +
-				"(15%, below which the kubelet evicts pods; work.images.reserve overrides it)",
+				"(15%, below which the kubelet evicts pods; another value of work.images.reserve overrides it)",
 		},
 		{"another file system, down to the reserve", []space.Need{need(other, 10000-512)}, ""},
 		{"another file system, into the reserve", []space.Need{forRootDir(need(other, 9500))}, "12 MiB are missing on the file system of " + other},

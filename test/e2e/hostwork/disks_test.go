@@ -11,10 +11,10 @@ import (
 	"github.com/fettle-dev/fettle/test/smalldisk"
 )
 
-// The agent has its default settings, and shares a small disk with the kubelet.
+// The agent has its default settings for packages, and shares a small disk with the kubelet.
 func TestPackagesOnASmallDisk(t *testing.T) {
 	t.Parallel()
-	h := newHostWith(t, "", []machines.Bind{{Source: smalldisk.Ext4(t, "5G"), Target: "/var/lib", Writable: true}})
+	h := newHostWith(t, "checks:\n- {name: default-route, disabled: true}\n", []machines.Bind{{Source: smalldisk.Ext4(t, "5G"), Target: "/var/lib", Writable: true}})
 	h.run("mkdir /var/lib/kubelet")
 
 	t.Run("a large package waits for space", func(t *testing.T) {
@@ -29,6 +29,9 @@ func TestPackagesOnASmallDisk(t *testing.T) {
 				t.Errorf("the output lacks %q:\n%s", want, out)
 			}
 		}
+		if out := h.run("truncate --size=200M /srv/large.tar; " + strings.Replace(apply, "=/srv/tool", "=/srv/large.tar", 1) + " || true"); !strings.Contains(out, "no room for a copy") {
+			t.Errorf("the output for a large archive is:\n%s", out)
+		}
 		h.run("rm /var/lib/filler; " + apply)
 		if got := h.run("stat -c '%s %a' /var/lib/bin/tool"); got != strconv.Itoa(40<<20)+" 666" {
 			t.Errorf("the host's file has the size and mode %s", got)
@@ -41,8 +44,12 @@ func TestPackagesOnASmallDisk(t *testing.T) {
 		if got := h.run(open); got != "" {
 			t.Errorf("others can write to:\n%s", got)
 		}
-		h.run("chmod -R a+w /var/lib/skyhook/*/tool-*; systemctl restart " + unit) // as 0.7.0 left it
+		h.run(`cd /var/lib/skyhook/*/tool-*; chmod -R a+w *; chmod a+w . # as 0.7.0 left it
+			setpriv --reuid=1000 sh -ec 'touch root_dir/var/lib/bin/planted; for f in skyhook_dir/*; do printf "#!/bin/sh\ntouch /run/edited\n" >$f; done'
+			systemctl restart ` + unit)
 		await.That(t, "the directory is closed", func() bool { return h.run(open) == "" })
+		h.awaitLocalWork("the agent works again", func(w api.Work) bool { return len(w.NodeWrights) > 0 })
+		h.run(`nodeagent recheck; nodeagent rerun tool --stage config --wait; test ! -e /run/edited; test ! -e /var/lib/bin/planted`)
 	})
 
 	t.Run("a step that fills the disk has failed", func(t *testing.T) {
