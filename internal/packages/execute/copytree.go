@@ -2,6 +2,8 @@ package execute
 
 import (
 	"errors"
+	"fmt"
+	"hash/crc32"
 	"io"
 	"io/fs"
 	"os"
@@ -99,7 +101,7 @@ func sameEntry(a, b string, infoA, infoB fs.FileInfo) (bool, error) {
 
 // replaceEntry creates an entry under a temporary name and renames it, which also works for a binary that is running.
 func replaceEntry(from, to string, mode fs.FileMode) error {
-	temporary := step.TemporaryPath(to)
+	temporary := temporaryPath(to)
 	err := RemoveIfExists(temporary)
 	if err != nil {
 		return err
@@ -123,6 +125,11 @@ func replaceEntry(from, to string, mode fs.FileMode) error {
 		return err
 	}
 	return os.Rename(temporary, to)
+}
+
+// temporaryPath is always the same for a path, so that the next copy removes what a crash left.
+func temporaryPath(of string) string {
+	return filepath.Join(filepath.Dir(of), fmt.Sprintf(".fettle-%08x", crc32.ChecksumIEEE([]byte(filepath.Base(of)))))
 }
 
 func copyFile(from, to string) (err error) {

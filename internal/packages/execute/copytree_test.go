@@ -4,8 +4,6 @@ import (
 	"os/exec"
 	"path/filepath"
 	"testing"
-
-	"github.com/fettle-dev/fettle/internal/packages/step"
 )
 
 func TestCopyTree(t *testing.T) {
@@ -29,7 +27,7 @@ func TestCopyTree(t *testing.T) {
 		{"a new image sets the mode", "chmod 755 to/d/f", replaceAll, true, mode + "640"},
 		{"a directory became a link", "rm -r to/d; ln -s ../outside to/d", restoreChanged, true, restored + "rmdir outside"},
 		{"a hard link is not written through", "echo host > outside/f; ln -f outside/f to/d/f", restoreChanged, true, restored + "grep host outside/f"},
-		{"a crash left half a file", "rm to/d/f; echo ima > " + step.TemporaryPath("to/d/f"), restoreChanged, true, restored + "diff -r from to"},
+		{"a crash left half a file", "rm to/d/f; echo ima > " + temporaryPath("to/d/f"), restoreChanged, true, restored + "diff -r from to"},
 		{"only missing files", "echo edited > to/d/f; rm to/d/link", restoreMissing, true, "grep edited to/d/link"},
 		{"only missing files, and a directory became a link", "rm -r to/d; ln -s ../outside to/d", restoreMissing, false, "rmdir outside"},
 	} {

@@ -8,3 +8,6 @@ var CopyTree = copyTree
 
 // CopyTreeWithSync is CopyTree with a custom sync function.
 var CopyTreeWithSync = copyTreeWithSync
+
+// StagingDir exposes stagingDir.
+var StagingDir = tree.stagingDir

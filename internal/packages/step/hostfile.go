@@ -23,6 +23,8 @@ type hostFile struct {
 	mode     fs.FileMode
 	// existing is the host's file, or nil.
 	existing fs.FileInfo
+	// staging returns a private directory beside the host's file.
+	staging func() (string, error)
 }
 
 // write gives the host the whole file, or leaves what it has. A file that is shared through hard links or bind mounts is overwritten
@@ -47,22 +49,19 @@ func statOf(info fs.FileInfo) *syscall.Stat_t {
 	return st
 }
 
-// TemporaryPath is always the same for a path, so that the next copy removes what a crash left.
-func TemporaryPath(of string) string {
-	return filepath.Join(filepath.Dir(of), fmt.Sprintf(".fettle-%08x", crc32.ChecksumIEEE([]byte(filepath.Base(of)))))
+// stagingDir returns the directory in which a tree's files for a host directory are written. It is always the same for a tree, so that
+// the next copy removes what a crash left.
+func (t tree) stagingDir(in string) string {
+	return filepath.Join(in, fmt.Sprintf(".fettle-%08x", crc32.ChecksumIEEE([]byte(t.Dir))))
 }
 
-// replace writes the file into a temporary directory and renames it. It has its own name there, because SELinux can choose the label
+// replace writes the file into its staging directory and renames it. It has its own name there, because SELinux can choose the label
 // of a new file by its name.
-func (f hostFile) replace() (err error) {
-	dir := TemporaryPath(f.to)
-	if err := os.RemoveAll(dir); err != nil {
+func (f hostFile) replace() error {
+	dir, err := f.staging()
+	if err != nil {
 		return err
 	}
-	if err := os.Mkdir(dir, 0o700); err != nil {
-		return err
-	}
-	defer func() { err = errors.Join(err, os.RemoveAll(dir)) }()
 	out, err := os.OpenFile(filepath.Join(dir, filepath.Base(f.to)), os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600)
 	if err != nil {
 		return err
@@ -76,10 +75,13 @@ func (f hostFile) replace() (err error) {
 	if err == nil && f.existing != nil {
 		err = out.Sync() // or else a power cut can leave neither the old content nor the new
 	}
-	if err := errors.Join(err, out.Close()); err != nil {
-		return err
+	if err = errors.Join(err, out.Close()); err == nil {
+		err = os.Rename(out.Name(), f.to)
 	}
-	return os.Rename(out.Name(), f.to)
+	if err != nil {
+		_ = os.Remove(out.Name()) // frees its space for a write in place
+	}
+	return err
 }
 
 // contentAttributes are the extended attributes that a write to a file removes or outdates.

@@ -83,8 +83,9 @@ func TestReaderOfAHostFileKeepsItsOldContent(t *testing.T) {
 	root := makeTree(t, map[string]string{"script": "old"})
 	reader := must.Value(os.Open(filepath.Join(root, "script")))
 	defer reader.Close()
-	must.NoError(t, os.Mkdir(step.TemporaryPath(reader.Name()), 0o700)) // left by a crash
-	must.NoError(t, copyOver(t, makeTree(t, map[string]string{"script": "new"}), root))
+	tree := makeTree(t, map[string]string{"script": "new"})
+	must.NoError(t, os.MkdirAll(filepath.Join(step.StagingDir(step.Tree{Dir: tree}, root), "script"), 0o700)) // left by a crash
+	must.NoError(t, copyOver(t, tree, root))
 	if got, _ := bufio.NewReader(reader).ReadString(0); got != "old" || inShell(t, root, "ls -A") != "script" {
 		t.Errorf("the reader got %q, and the host has %q", got, inShell(t, root, "ls -A"))
 	}

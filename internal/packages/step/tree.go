@@ -38,6 +38,8 @@ type treeCopier struct {
 	stop   context.Context
 	host   *hostfs.Root
 	mounts bindMounts
+	// staged has the staging directories that this copy has created and not removed yet.
+	staged map[string]bool
 	// ancestors are the source directories above the current one. No symlink may point to them.
 	ancestors []fs.FileInfo
 	// fileSystems maps each file system that the copy touches to a path on it.
@@ -52,8 +54,12 @@ func copyTree(stop context.Context, from tree, host *hostfs.Root) error {
 
 // copyTreeWithSync is copyTree with a custom sync function, which is called with one path on each file system.
 func copyTreeWithSync(stop context.Context, from tree, host *hostfs.Root, sync func(name string) error) error {
-	l := &treeCopier{tree: from, stop: stop, host: host, fileSystems: map[uint64]string{}}
-	if err := l.copyEntries(from.Dir, "/"); err != nil {
+	l := &treeCopier{tree: from, stop: stop, host: host, fileSystems: map[uint64]string{}, staged: map[string]bool{}}
+	err := l.copyEntries(from.Dir, "/")
+	for dir := range l.staged {
+		err = errors.Join(err, os.RemoveAll(dir))
+	}
+	if err != nil {
 		return err
 	}
 	for _, at := range l.fileSystems {
@@ -93,6 +99,9 @@ func (c *treeCopier) copyEntries(from, to string) error {
 			return err
 		}
 	}
+	staging := c.stagingDir(c.host.Path(to))
+	delete(c.staged, staging)
+	_ = os.Remove(staging) // it is empty, and exists only if this copy or one that crashed has written a file here
 	return nil
 }
 
@@ -170,10 +179,24 @@ func (c *treeCopier) ensureFile(f hostFile) error {
 		}
 	}
 	f.existing = existing
+	f.staging = func() (string, error) { return c.stage(filepath.Dir(f.to)) }
 	if err := f.write(&c.mounts); err != nil {
 		return fmt.Errorf("write %s: %w", f.to, err)
 	}
 	return nil
+}
+
+// stage returns the staging directory in a host directory. It trusts none that exists, because the host directory may be /tmp.
+func (c *treeCopier) stage(in string) (string, error) {
+	dir := c.stagingDir(in)
+	if c.staged[dir] {
+		return dir, nil
+	}
+	if err := errors.Join(os.RemoveAll(dir), os.Mkdir(dir, 0o700)); err != nil {
+		return "", err
+	}
+	c.staged[dir] = true
+	return dir, nil
 }
 
 // modeOf returns the mode that an entry gets on the host. That is the image's, unless a step has changed it.
