@@ -201,6 +201,7 @@ spec:
     generation: 1
     revision: r
     serial: true
+    rollback: true
     nodeOrder: 1
     packages:
     - name: a
