@@ -26,7 +26,7 @@ type Check struct {
 	FailureSpacing time.Duration
 	PollWhileFatal bool
 	NeverSkip      bool
-	// CommandRuns is positive if the probe runs a user's command, which waits for its turn. It is the number of runs that the check
+	// CommandRuns is positive if the probe runs a user's command, which waits for a slot. It is the number of runs that the check
 	// needs to pass.
 	CommandRuns int
 	// Group is empty, or shared by checks that often fail together. See Scheduler.TriggerGroup.
@@ -43,11 +43,11 @@ type Outcome struct {
 // abandoned shortly after its timeout, and reported as CheckTimedOut.
 func RunOnce(ctx context.Context, checks []Check, log *slog.Logger) []Outcome {
 	outcomes := make([]Outcome, len(checks))
-	turns := newTurns(checks)
+	slots := newSlots(checks)
 	var wg sync.WaitGroup
 	for i, c := range checks {
 		wg.Go(func() {
-			defer turns.take(ctx, c)()
+			defer slots.take(ctx, c)()
 			outcomes[i] = Outcome{Name: c.Name, Result: c.runOnce(ctx, log)}
 		})
 	}

@@ -57,7 +57,7 @@ func (s *Scheduler) Replace(checks []Check, then func()) {
 }
 
 func (s *Scheduler) replace(ctx context.Context, checks []Check) {
-	s.turns.fit(checks)
+	s.slots.fit(checks)
 	now := time.Now()
 	old := make(map[string]*plan, len(s.plans))
 	for _, p := range s.plans {

@@ -40,7 +40,7 @@ type Scheduler struct {
 	seed    string
 	plans   []*plan
 	removed map[string]*plan // removed checks whose run has not returned, by name
-	turns   *turns
+	slots   *slots
 	observe Observe
 	log     *slog.Logger
 
@@ -86,7 +86,7 @@ type runResult struct {
 // positive.
 func New(checks []Check, seed string, observe Observe, log *slog.Logger) *Scheduler {
 	s := &Scheduler{
-		seed: seed, observe: observe, log: log, removed: map[string]*plan{}, turns: newTurns(checks),
+		seed: seed, observe: observe, log: log, removed: map[string]*plan{}, slots: newSlots(checks),
 		wakeup: make(chan struct{}, 1), results: make(chan runResult), done: make(chan struct{}),
 	}
 	for _, c := range checks {
@@ -287,10 +287,10 @@ func (s *Scheduler) startRun(ctx context.Context, p *plan, now time.Time) {
 	p.triggered.Store(false) // this run may miss later changes, so they need a new trigger
 	c := p.Check             // copy, because the plan may be updated during the run
 	go func() {
-		endTurn := s.turns.take(runCtx, c)
+		release := s.slots.take(runCtx, c)
 		start := time.Now()
 		r := c.run(runCtx, s.log)
-		endTurn()
+		release()
 		select {
 		case s.results <- runResult{plan: p, result: r, took: time.Since(start)}:
 		case <-s.done:

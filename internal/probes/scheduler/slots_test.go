@@ -47,7 +47,7 @@ func (c *commands) checks(name string, count int, takes time.Duration) (all []sc
 // pendingLimit is when the agent reports a pending condition as Unknown.
 const pendingLimit = 30 * time.Second
 
-func TestCommandsTakeTurnsAndPassInTime(t *testing.T) {
+func TestCommandsShareSlotsAndPassInTime(t *testing.T) {
 	for _, tc := range []struct {
 		count, runs int
 		takes       time.Duration
