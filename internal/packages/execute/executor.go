@@ -57,7 +57,7 @@ type Executor struct {
 	store     Store
 	scheduler Scheduler
 	orphans   orphanTracker
-	ledger    spaceLedger
+	bookings  spaceBookings
 	// historyMu serializes updates of history files, which packages from the same image share.
 	historyMu sync.Mutex
 
@@ -71,6 +71,6 @@ type Executor struct {
 func NewExecutor(env *Environment, store Store, scheduler Scheduler) *Executor {
 	return &Executor{
 		Environment: env, store: store, scheduler: scheduler, orphans: orphanTracker{scanNeeded: true}, pins: map[string]int{},
-		ledger: spaceLedger{claims: map[claimKey]claim{}, unfit: map[string][]space.Need{}},
+		bookings: spaceBookings{byPackage: map[bookingKey]booking{}, unfit: map[string][]space.Need{}},
 	}
 }

@@ -12,7 +12,6 @@ import (
 
 	"github.com/fettle-dev/fettle/internal/host/hostfs"
 	"github.com/fettle-dev/fettle/internal/packages/format"
-	"github.com/fettle-dev/fettle/internal/packages/step"
 	"github.com/fettle-dev/fettle/internal/statefile"
 )
 
@@ -56,11 +55,13 @@ func (p *protector) protect(at string, inOpenDir bool) error {
 	case isForeign(info), !mode.IsDir() && !mode.IsRegular():
 		return nil
 	}
-	isOpen := info.Mode()&step.WriteByOthers != 0
-	if isOpen {
-		if err := os.Chmod(at, closed(info.Mode())); err != nil {
+	if mode := closed(info.Mode()); mode != info.Mode() {
+		if err := os.Chmod(at, mode); err != nil {
 			return ignoreMissing(err)
 		}
+	}
+	isOpen := isOpenToUsers(info)
+	if isOpen {
 		err = p.distrust()
 	}
 	if !info.IsDir() {
@@ -74,12 +75,18 @@ func (p *protector) protect(at string, inOpenDir bool) error {
 	return err
 }
 
+// isOpenToUsers is false for an entry that only root's group can write to, as in an image that was built with the umask 002.
+func isOpenToUsers(info fs.FileInfo) bool {
+	st, _ := info.Sys().(*syscall.Stat_t)
+	return info.Mode()&0o002 != 0 || info.Mode()&0o020 != 0 && int(st.Gid) != os.Getegid()
+}
+
 func isForeign(info fs.FileInfo) bool {
 	st, _ := info.Sys().(*syscall.Stat_t)
 	return int(st.Uid) != os.Geteuid()
 }
 
-// setAside moves an entry to where no step looks for it. It may be a service's data, so it is not removed.
+// setAside moves an entry to where no step uses it. It may be a service's data, so it is not removed.
 func (p *protector) setAside(at string) error {
 	aside, err := os.MkdirTemp(p.dir, ".fettle-foreign-")
 	if err != nil {

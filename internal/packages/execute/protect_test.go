@@ -25,7 +25,7 @@ func TestStoredPackageDirsLoseTheWriteAccessOfOthers(t *testing.T) {
 	shell(`umask 0; mkdir -p packages/gpu/spool packages/gpu/pkg/steps; touch outside; cd packages/gpu/pkg
 		printf 'sha256:1\nkey' >.fettle-laid; chmod 644 .fettle-laid; touch config.json steps/run steps/planted; chmod 777 steps/run
 		ln -s ../../../outside link; ln -s /tmp/mine planted-link; chown -h 1000 steps/planted planted-link; chmod 4777 steps/planted
-		mkdir -m 755 closed; mkdir closed/service; touch closed/service/data; chown -R 1000 closed/service`)
+		mkdir -m 775 closed; mkdir closed/service; touch closed/service/data; chown -R 1000 closed/service`)
 	host := must.Value(hostfs.Open(dir))
 	defer host.Close()
 	must.NoError(t, ProtectPackageDirs(host, "/packages", slog.New(slog.DiscardHandler)))

@@ -89,13 +89,13 @@ func (s *execution) awaitRetry(ctx context.Context, delay time.Duration, pullErr
 	return true
 }
 
-// pull puts the image into the store, and claims the space for its copies. It removes an image whose copies do not fit.
+// pull puts the image into the store, and books the space for its copies. It removes an image whose copies do not fit.
 func (s *execution) pull(ctx context.Context) (release func(), err error) {
 	unpin, err := s.obtainImage(ctx)
 	if err != nil || s.resumed {
 		return unpin, err
 	}
-	needs, err := s.claimSpace()
+	needs, err := s.bookSpace()
 	if err != nil {
 		size := storedSize(s.unpacked.Root)
 		unpin()

@@ -19,25 +19,25 @@ import (
 	"github.com/fettle-dev/fettle/internal/packages/step"
 )
 
-// spaceLedger has the space that packages are about to take. It is safe for concurrent use.
-type spaceLedger struct {
+// spaceBookings has the space that packages are about to take. It is safe for concurrent use.
+type spaceBookings struct {
 	mu sync.Mutex
-	// claims has the needs that have passed the check and are not on disk yet, so that the packages behind one drain fit together.
-	claims map[claimKey]claim
+	// byPackage has the needs that have passed the check and are not on disk yet, so that the packages behind one drain fit together.
+	byPackage map[bookingKey]booking
 	// unfit has, by digest, the needs of the images that did not fit. They are not fetched again until these fit.
 	unfit map[string][]space.Need
 }
 
-type claimKey struct{ nodeWright, name string }
+type bookingKey struct{ nodeWright, name string }
 
-type claim struct {
+type booking struct {
 	by    *execution
 	needs []space.Need
 }
 
-func (s *execution) claimKey() claimKey { return claimKey{s.work.NodeWright, s.task.Name} }
+func (s *execution) bookingKey() bookingKey { return bookingKey{s.work.NodeWright, s.task.Name} }
 
-// checkSpace returns a *space.Shortage unless the needs fit beside the claims of other packages. The ledger must be locked.
+// checkSpace returns a *space.Shortage unless the needs fit beside the bookings of other packages. Those must be locked.
 func (s *execution) checkSpace(isSmall bool, needs []space.Need) error {
 	reserve := space.Reserve{Bytes: s.Reserve, HostRoot: s.Host.Path("/")}
 	if isSmall || s.undoes() {
@@ -51,8 +51,8 @@ func (s *execution) checkSpace(isSmall bool, needs []space.Need) error {
 		s.watched = append([]string{}, s.WatchedDirs()...)
 	}
 	reserve.Watched = s.watched
-	for key, other := range s.ledger.claims {
-		if key != s.claimKey() {
+	for key, other := range s.bookings.byPackage {
+		if key != s.bookingKey() && !s.work.Policy().RunOnce { // a repair does not wait for a rollout, which can wait for days
 			needs = slices.Concat(needs, other.needs)
 		}
 	}
@@ -66,8 +66,8 @@ func (s *execution) undoes() bool {
 
 // imageFits is image.Hooks.Fits.
 func (s *execution) imageFits(total, more space.Size) error {
-	s.ledger.mu.Lock()
-	defer s.ledger.mu.Unlock()
+	s.bookings.mu.Lock()
+	defer s.bookings.mu.Unlock()
 	return s.checkSpace(space.IsSmall(space.Need{Size: total}), []space.Need{{Dir: s.Images.Dir(), Size: more}})
 }
 
@@ -88,8 +88,8 @@ func HasRoomNow(pullErr error) bool {
 // requireRoom returns an *image.Failure unless the needs fit.
 func (s *execution) requireRoom(needs []space.Need) error {
 	check := func() error {
-		s.ledger.mu.Lock()
-		defer s.ledger.mu.Unlock()
+		s.bookings.mu.Lock()
+		defer s.bookings.mu.Unlock()
 		return s.checkSpace(space.IsSmall(needs...), needs)
 	}
 	if err := check(); err != nil {
@@ -103,9 +103,9 @@ func (s *execution) stillUnfit(digest string) error {
 	if _, stored := s.Images.Get(digest); stored {
 		return nil
 	}
-	s.ledger.mu.Lock()
-	needs := s.ledger.unfit[digest]
-	s.ledger.mu.Unlock()
+	s.bookings.mu.Lock()
+	needs := s.bookings.unfit[digest]
+	s.bookings.mu.Unlock()
 	return s.requireRoom(needs)
 }
 
@@ -115,9 +115,9 @@ func (s *execution) rejectImage(digest string, size space.Size, copies []space.N
 	if _, stored := s.Images.Get(digest); !stored {
 		size.Bytes += size.Bytes / 64 // for the file system's own data, so that the image does not fail again in the same space
 		needs = append([]space.Need{{Dir: s.Images.Dir(), Size: size}}, copies...)
-		s.ledger.mu.Lock()
-		s.ledger.unfit[digest] = needs
-		s.ledger.mu.Unlock()
+		s.bookings.mu.Lock()
+		s.bookings.unfit[digest] = needs
+		s.bookings.mu.Unlock()
 	}
 	if err := s.requireRoom(needs); err != nil {
 		return err
@@ -135,30 +135,30 @@ func (s *execution) spaceFailure(err error) *image.Failure {
 	return f
 }
 
-// claimSpace checks that the package's directory and its root_dir fit, and claims their space until releaseSpace is called. It also
+// bookSpace checks that the package's directory and its root_dir fit, and books their space until releaseSpace is called. It also
 // returns what they need.
-func (s *execution) claimSpace() ([]space.Need, error) {
+func (s *execution) bookSpace() ([]space.Need, error) {
 	from := filepath.Join(s.unpacked.Root, format.ImageDir)
 	dir := s.packageDirPath()
 	needs := []space.Need{{Dir: dir, Size: missingSpace(from, dir)}}
 	if s.task.Stage != stages.Uninstall {
 		needs = append(needs, s.rootDirNeeds(from)...)
 	}
-	s.ledger.mu.Lock()
-	defer s.ledger.mu.Unlock()
+	s.bookings.mu.Lock()
+	defer s.bookings.mu.Unlock()
 	err := s.checkSpace(space.IsSmall(needs...), needs)
 	if err == nil {
-		s.ledger.claims[s.claimKey()] = claim{by: s, needs: needs}
-		delete(s.ledger.unfit, s.unpacked.Digest)
+		s.bookings.byPackage[s.bookingKey()] = booking{by: s, needs: needs}
+		delete(s.bookings.unfit, s.unpacked.Digest)
 	}
 	return needs, err
 }
 
 func (s *execution) releaseSpace() {
-	s.ledger.mu.Lock()
-	defer s.ledger.mu.Unlock()
-	if s.ledger.claims[s.claimKey()].by == s {
-		delete(s.ledger.claims, s.claimKey())
+	s.bookings.mu.Lock()
+	defer s.bookings.mu.Unlock()
+	if s.bookings.byPackage[s.bookingKey()].by == s {
+		delete(s.bookings.byPackage, s.bookingKey())
 	}
 }
 

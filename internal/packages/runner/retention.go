@@ -1,6 +1,7 @@
 package runner
 
 import (
+	"cmp"
 	"maps"
 	"path"
 	"time"
@@ -34,10 +35,7 @@ func (r *Runner) markRemoved(works map[string]execute.Work, now time.Time) error
 			if _, planned := w.Packages[record.Name]; planned && !w.Removed || name == maintenance {
 				continue
 			}
-			removed[record.Name] = now.UTC()
-			if since, known := k.Removed[record.Name]; known && since.Before(now) { // the clock can be set back
-				removed[record.Name] = since
-			}
+			removed[record.Name] = cmp.Or(k.Removed[record.Name], now.UTC())
 		}
 		if maps.EqualFunc(removed, k.Removed, time.Time.Equal) {
 			continue

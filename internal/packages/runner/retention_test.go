@@ -71,7 +71,9 @@ func TestImagesAndLogsExpire(t *testing.T) {
 				installed := r.store.get("gpu")
 				skipDays(t, r, remove(w), 6)
 				skipDays(t, r, w, 1) // it has returned
-				skipDays(t, r, remove(w), 7)
+				skipDays(t, r, remove(w), 1)
+				must.NoError(t, r.markRemoved(map[string]execute.Work{"gpu": remove(w)}, time.Unix(0, 0))) // the host boots with a wrong clock
+				skipDays(t, r, remove(w), 6)
 				wantGone("old log")
 				skipDays(t, r, remove(w), 1)
 				wantGone("old log", "image")

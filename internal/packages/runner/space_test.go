@@ -178,6 +178,26 @@ func TestFilesMustFitBeforeTheDrain(t *testing.T) {
 	}
 }
 
+func TestWaitingRolloutTakesNoSpaceFromARepair(t *testing.T) {
+	registry, disk := newMemoryRegistry(), smalldisk.Tmpfs(t, "size=70m")
+	registry.publish(t, "driver", "payload", 20)
+	registry.publish(t, "repair", "payload", 20)
+	r := newIdleRunner(t, idleUnits{}, registry)
+	r.Host, r.Images = must.Value(hostfs.Open(disk)), must.Value(image.Open(filepath.Join(disk, "store"), image.DefaultLimits))
+	defer r.Host.Close()
+	prefetch := func(nodeWright, pkg string) error {
+		w := awaitingDrain(pkg)
+		w.NodeWright = nodeWright
+		_, _, err := r.executor.Prefetch(t.Context(), w, stages.Task{Name: pkg, Version: "1.0.0", Stage: stages.Apply}, nil)
+		return err
+	}
+	must.NoError(t, prefetch("gpu", "driver"))
+	if err := prefetch("other", "repair"); pullReason(err) != image.NoSpace {
+		t.Errorf("a second rollout: %v", err)
+	}
+	must.NoError(t, prefetch(maintenance, "repair"))
+}
+
 func TestLayerOutlastsARateLimitOfAMinute(t *testing.T) {
 	registry := newMemoryRegistry()
 	registry.throttled = registry.publish(t, "driver", "payload", 1)

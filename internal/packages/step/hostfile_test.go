@@ -79,6 +79,28 @@ func TestHostFileIsReplacedWholeOrNotAtAll(t *testing.T) {
 	}
 }
 
+func TestReplacedHostFileKeepsItsACL(t *testing.T) {
+	// The kernel's format: a version, and a tag, permissions and an ID each for the owner, one user, the group, the mask and others.
+	aclFor := func(user byte) []byte {
+		const none = 0xff
+		return []byte{2, 0, 0, 0, 1, 0, 6, 0, none, none, none, none, 2, 0, 4, 0, user, 0, 0, 0, 4, 0, 4, 0, none, none, none, none,
+			0x10, 0, 4, 0, none, none, none, none, 0x20, 0, 4, 0, none, none, none, none}
+	}
+	const access = "system.posix_acl_access"
+	root := smalldisk.Ext4(t, "16M")
+	inShell(t, root, "touch with without")
+	must.NoError(t, unix.Setxattr(filepath.Join(root, "with"), access, aclFor(7), 0))
+	must.NoError(t, unix.Setxattr(root, "system.posix_acl_default", aclFor(9), 0))
+	must.NoError(t, copyOver(t, makeTree(t, map[string]string{"with": "x", "without": "x", "new": "x"}), root))
+	for name, want := range map[string]byte{"with": 7, "without": 0, "new": 9} {
+		acl := make([]byte, len(aclFor(0)))
+		_, _ = unix.Getxattr(filepath.Join(root, name), access, acl) // a file without an ACL leaves zeros
+		if got := acl[16]; got != want {
+			t.Errorf("the ACL of %s names user %d, want %d", name, got, want)
+		}
+	}
+}
+
 func TestReaderOfAHostFileKeepsItsOldContent(t *testing.T) {
 	root := makeTree(t, map[string]string{"script": "old"})
 	reader := must.Value(os.Open(filepath.Join(root, "script")))
