@@ -177,7 +177,7 @@ func TestBuildPatch(t *testing.T) {
 			want: nodeWith(nil),
 		},
 		{
-			name: "a concurrent cordon is not claimed",
+			name: "a concurrent cordon is not adopted",
 			read: nodeWith(nil),
 			is:   cordoned(nodeWith(nil)),
 			do:   Change{Annotations: map[string]*string{"fettle.dev/cordoned": new("true")}, Unschedulable: new(true)},

@@ -11,7 +11,7 @@ import (
 )
 
 const (
-	// MaxGPUs limits the number of GPUs that a node can claim.
+	// MaxGPUs limits the number of GPUs that a node can report.
 	MaxGPUs = 256
 	// gpuShortage is the kind of the DeviceShortage of GPUs.
 	gpuShortage = "GPUs"

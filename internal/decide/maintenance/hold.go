@@ -94,7 +94,7 @@ func AwaitsNewNode(m *fettlev1alpha1.Maintenance) bool {
 }
 
 // outlivesNode reports whether an attempt is a hold that belongs to the node's name, because reimaging replaces the Node. A repair
-// has no such claim until a person has the node. a may be nil.
+// does so only once a person has the node. a may be nil.
 func (v *view) outlivesNode(a *fettlev1alpha1.Attempt) bool {
 	if isRepair(v.m) {
 		return hasRequested(a, fettlev1alpha1.StepHold)

@@ -84,11 +84,11 @@ type NodeRecords struct {
 
 // RecordsFor returns the records of a node with this history.
 func RecordsFor(node *corev1.Node, history []*fettlev1alpha1.Maintenance, now time.Time) NodeRecords {
-	b := &recordsBuilder{node: node, now: metav1.NewTime(now.Truncate(time.Second)), unclaimed: slices.Clone(entriesOf(node))}
+	b := &recordsBuilder{node: node, now: metav1.NewTime(now.Truncate(time.Second)), unmatched: slices.Clone(entriesOf(node))}
 	for _, m := range history {
 		b.add(m)
 	}
-	for _, entry := range b.unclaimed {
+	for _, entry := range b.unmatched {
 		b.addMissing(entry)
 	}
 	slices.SortFunc(b.entries, func(x, y nodeEntry) int { return cmp.Or(y.Created.Compare(x.Created.Time), cmp.Compare(x.Key, y.Key)) })
@@ -127,22 +127,22 @@ type recordsBuilder struct {
 	NodeRecords
 	node *corev1.Node
 	now  metav1.Time
-	// unclaimed has the stored entries for which no object was found yet.
-	unclaimed, entries []nodeEntry
+	// unmatched has the stored entries for which no object was found yet.
+	unmatched, entries []nodeEntry
 }
 
-// claim removes the stored entry of a Maintenance from unclaimed, and returns it or the zero value.
-func (b *recordsBuilder) claim(m *fettlev1alpha1.Maintenance) (stored nodeEntry) {
-	at := slices.IndexFunc(b.unclaimed, func(e nodeEntry) bool { return e.isOf(m) })
+// takeEntry removes the stored entry of a Maintenance from unmatched, and returns it or the zero value.
+func (b *recordsBuilder) takeEntry(m *fettlev1alpha1.Maintenance) (stored nodeEntry) {
+	at := slices.IndexFunc(b.unmatched, func(e nodeEntry) bool { return e.isOf(m) })
 	if at >= 0 {
-		stored = b.unclaimed[at]
-		b.unclaimed = slices.Delete(b.unclaimed, at, at+1)
+		stored = b.unmatched[at]
+		b.unmatched = slices.Delete(b.unmatched, at, at+1)
 	}
 	return stored
 }
 
 func (b *recordsBuilder) add(m *fettlev1alpha1.Maintenance) {
-	stored := b.claim(m)
+	stored := b.takeEntry(m)
 	if earlier, restoring := earlierRecord(m, b.node); restoring {
 		if stored.Key != "" {
 			b.entries = append(b.entries, stored)

@@ -137,7 +137,7 @@ func TestCordon(t *testing.T) {
 			left: map[string]string{legacy + "cordon_x": "true", CordonRecord: "inherited"},
 		},
 		{
-			name: "a Skyhook's annotation does not claim a cordon after a later controller has worked on the node",
+			name: "a Skyhook's annotation does not own a cordon after a later controller has worked on the node",
 			node: cordoned(node(map[string]string{legacy + "cordon_a": "true", p + "nodeState_a": "{}"})), want: begun(complete("a")), cordoned: true,
 			left: map[string]string{p + "nodeState_a": "{}"},
 		},

@@ -145,7 +145,7 @@ func (n *nodeView) firstAction() nextAction {
 	switch {
 	case n.open && n.obsolete() && n.awaitsChecks():
 		return nextAction{phase: PhaseSettling, action: NoAction, reason: AwaitsHealth, message: "waiting for new check results", requeueAfter: n.untilChecksTimeOut()}
-	case n.open && (n.obsolete() || n.becameDisruptive() || n.unclaimed() || n.yields() || n.leavesQuarantined()):
+	case n.open && (n.obsolete() || n.becameDisruptive() || n.cannotAcknowledge() || n.yields() || n.leavesQuarantined()):
 		return nextAction{phase: n.phase(), action: Close, outcome: fettlev1alpha1.AdmissionWithdrawn}
 	case n.withdrawing(), n.finishesLiveStep():
 		return n.failUnlessAgentReturns(noAction(PhaseWorking, Withdrawn, "waiting for running work to finish"))
@@ -232,9 +232,9 @@ func (n *nodeView) unable() Wait {
 	return Wait{}
 }
 
-// unclaimed reports whether the agent has not acknowledged the admission and cannot, so that another node may have the slot. A
+// cannotAcknowledge reports whether the agent has not acknowledged the admission and cannot, so that another node may have the slot. A
 // node on which work may have started keeps its slot, because that work may be what stopped the agent.
-func (n *nodeView) unclaimed() bool {
+func (n *nodeView) cannotAcknowledge() bool {
 	return (n.AgentSilent || n.Rejected != "") && n.reported == nil && !n.admission.Drained && !(NodeSummary{Packages: n.packages()}).Started()
 }
 

@@ -20,21 +20,21 @@ func (e *evaluation) matchDuringWork(n *Node, rule int) []faults.Match {
 	if !onlyQuarantines(&rules[rule]) || rules[rule].FinishJobs || e.needsRelease(n) {
 		return nil
 	}
-	claimed := make([]fettlev1alpha1.FaultMatch, 0, 32) // on the stack, because each pass gets here for each quarantine
+	covered := make([]fettlev1alpha1.FaultMatch, 0, 32) // on the stack, because each pass gets here for each quarantine
 	for i := range rules[:rule] {
-		claimed = append(claimed, rules[i].When...)
+		covered = append(covered, rules[i].When...)
 	}
 	for _, m := range e.History[n.Node.Name] {
 		if m.Spec.Repair != nil && e.hasNode(m) && !hasSpread(n, m) {
-			claimed = append(claimed, m.Spec.Repair.When...)
+			covered = append(covered, m.Spec.Repair.When...)
 		}
 	}
 	when := slices.DeleteFunc(slices.Clone(rules[rule].When), func(entry fettlev1alpha1.FaultMatch) bool {
 		sameCondition := func(c fettlev1alpha1.FaultMatch) bool { return readsCondition(&c, entry.Condition) }
 		followsFromReboot := entry.Condition == string(corev1.NodeReady) || entry.Status == string(corev1.ConditionUnknown)
-		return followsFromReboot || slices.ContainsFunc(claimed, sameCondition)
+		return followsFromReboot || slices.ContainsFunc(covered, sameCondition)
 	})
-	return n.Without(claimed).Matches(when)
+	return n.Without(covered).Matches(when)
 }
 
 // needsRelease reports whether a node has a quarantine that only a person ends.

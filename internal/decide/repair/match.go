@@ -69,7 +69,7 @@ func (e *evaluation) matchNode(n *Node) faultyNode {
 		if len(found) == 0 {
 			continue
 		}
-		e.addClaims(n, r, found)
+		e.addHardwareFaults(n, r, found)
 		if *into == nil {
 			*into = make([]*faults.Match, len(rules))
 		}

@@ -9,7 +9,7 @@ import (
 )
 
 func TestRolloutsLeaveANodeToItsRule(t *testing.T) {
-	const claimed = "policy/rule"
+	const needsRepair = "policy/rule"
 	cancel := func(w *world) {
 		w.createRepairs()
 		w.finish(0, fettlev1alpha1.MaintenanceCancelled, maintenance.Requested)
@@ -20,9 +20,9 @@ func TestRolloutsLeaveANodeToItsRule(t *testing.T) {
 		prepare func(*world)
 		want    string
 	}{
-		"a fault of the hardware": {1, untilReboot, func(*world) {}, claimed},
-		"an incident":             {3, untilReboot, func(*world) {}, claimed},
-		"a paused policy":         {1, untilReboot, func(w *world) { w.policy.Spec.Paused = true }, claimed},
+		"a fault of the hardware": {1, untilReboot, func(*world) {}, needsRepair},
+		"an incident":             {3, untilReboot, func(*world) {}, needsRepair},
+		"a paused policy":         {1, untilReboot, func(w *world) { w.policy.Spec.Paused = true }, needsRepair},
 		"a healthy node":          {0, untilReboot, func(*world) {}, ""},
 		"a fault of the software": {1, "KernelOops", func(w *world) { w.policy.Spec.Rules[0].When[0].Reasons = []string{"KernelOops"} }, ""},
 		"a storm":                 {5, untilReboot, func(*world) {}, ""},
@@ -32,7 +32,7 @@ func TestRolloutsLeaveANodeToItsRule(t *testing.T) {
 		"a new fault after a cancellation": {1, untilReboot, func(w *world) {
 			cancel(w)
 			w.hosts[0].checks[0].Since.Time = w.now
-		}, claimed},
+		}, needsRepair},
 	} {
 		w := newSnapshot(t, 20, reboot)
 		w.breakHosts(tc.faulty, tc.reason)

@@ -32,15 +32,15 @@ const (
 	Open
 )
 
-// Claim is a node that has a fault.
-type Claim struct {
+// Candidate is a node that has a fault.
+type Candidate struct {
 	Node  string
 	State State
 	// Since is when the repair closed the node, or else when the fault began.
 	Since time.Time
 }
 
-// Compare orders the claims of one fault in one pool. The first Tally.Limit of them are closed.
-func Compare(a, b Claim) int {
+// Compare orders the candidates of one fault in one pool. The first Tally.Limit of them are closed.
+func Compare(a, b Candidate) int {
 	return cmp.Or(cmp.Compare(a.State, b.State), a.Since.Compare(b.Since), cmp.Compare(a.Node, b.Node))
 }

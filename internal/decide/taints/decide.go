@@ -55,8 +55,8 @@ type Change struct {
 	Rules []types.UID
 }
 
-// claim collects the results for one taint from the enforced rules that select a node.
-type claim struct {
+// demand collects the results for one taint from the enforced rules that select a node.
+type demand struct {
 	holding   []*Rule // unmet rules, ordered by name
 	releasing []*Rule // rules that are met, or that use another effect for the key
 	awaited   bool    // a rule that lists the taint is waiting for an unread object
@@ -64,7 +64,7 @@ type claim struct {
 
 // evaluation is the combined result of the rules that select a node.
 type evaluation struct {
-	claims    map[ID]claim
+	demands   map[ID]demand
 	evaluated []types.UID
 	// bootstrapRules are the enforced bootstrap-only rules. passed are those for which the node needs a new marker.
 	bootstrapRules, passed []*Rule
@@ -96,7 +96,7 @@ func (s evaluation) passiveOwners(owners []types.UID, rules *Rules) []types.UID 
 // its current owners, because on a new node a shared taint is recorded for only one of its rules.
 func (s evaluation) retainedOwners(id ID, owners []types.UID, rules *Rules) []types.UID {
 	kept := s.passiveOwners(owners, rules)
-	if c := s.claims[id]; c.awaited && len(c.holding) == 0 && len(kept) == 0 {
+	if c := s.demands[id]; c.awaited && len(c.holding) == 0 && len(kept) == 0 {
 		return owners
 	}
 	return kept
@@ -119,8 +119,8 @@ func Decide(node *corev1.Node, rules *Rules, observed Observed) Decision {
 	unrecorded := eval.dropOverflow(prev, rules)
 	next := Decision{Taints: slices.Clone(node.Spec.Taints), Spared: eval.spared, Unrecorded: unrecorded, Provisional: eval.provisional, Due: eval.due}
 
-	for _, id := range union(eval.claims, prev) {
-		c := eval.claims[id]
+	for _, id := range union(eval.demands, prev) {
+		c := eval.demands[id]
 		kept := eval.retainedOwners(id, prev[id], rules)
 		at := slices.IndexFunc(next.Taints, func(t corev1.Taint) bool { return idOf(t) == id })
 		switch {
@@ -148,7 +148,7 @@ func Decide(node *corev1.Node, rules *Rules, observed Observed) Decision {
 // evaluateRules evaluates every enforced rule that selects the node.
 func evaluateRules(node *corev1.Node, rules *Rules, observed Observed) evaluation {
 	selecting := rules.Selecting(node)
-	eval := evaluation{claims: make(map[ID]claim, len(selecting)), boot: verifiedBoot(node, selecting, observed.History)}
+	eval := evaluation{demands: make(map[ID]demand, len(selecting)), boot: verifiedBoot(node, selecting, observed.History)}
 	for _, rule := range selecting {
 		eval.due = spread.Earliest(eval.due, rule.due(node, observed))
 		if rule.Frozen {
@@ -183,13 +183,13 @@ func evaluateRules(node *corev1.Node, rules *Rules, observed Observed) evaluatio
 			eval.passed = append(eval.passed, rule)
 		}
 		for _, t := range rule.Taints {
-			c := eval.claims[t.ID]
+			c := eval.demands[t.ID]
 			if fulfilled {
 				c.releasing = append(c.releasing, rule)
 			} else {
 				c.holding = append(c.holding, rule)
 			}
-			eval.claims[t.ID] = c
+			eval.demands[t.ID] = c
 		}
 		for _, id := range rule.withheld {
 			eval.release(id, rule)
@@ -223,30 +223,30 @@ func (s *evaluation) await(rule *Rule) {
 		ids = append(ids, t.ID)
 	}
 	for _, id := range ids {
-		c := s.claims[id]
+		c := s.demands[id]
 		c.awaited = true
-		s.claims[id] = c
+		s.demands[id] = c
 	}
 }
 
 // release records that a rule releases a taint.
 func (s evaluation) release(id ID, rule *Rule) {
-	c := s.claims[id]
+	c := s.demands[id]
 	c.releasing = append(c.releasing, rule)
-	s.claims[id] = c
+	s.demands[id] = c
 }
 
-// dropOverflow drops the claims whose taints do not fit in the ownership record, and returns their rules. Taints that
+// dropOverflow drops the demands whose taints do not fit in the ownership record, and returns their rules. Taints that
 // are already recorded are kept. The others are added in key order.
 func (s evaluation) dropOverflow(prev Record, rules *Rules) (left []types.UID) {
 	size := 0
 	for id, owners := range prev {
-		if n := len(s.claims[id].holding) + len(s.retainedOwners(id, owners, rules)); n > 0 {
+		if n := len(s.demands[id].holding) + len(s.retainedOwners(id, owners, rules)); n > 0 {
 			size += entrySize(id, n)
 		}
 	}
-	for _, id := range union(s.claims, nil) {
-		holding := s.claims[id].holding
+	for _, id := range union(s.demands, nil) {
+		holding := s.demands[id].holding
 		if _, recorded := prev[id]; recorded || len(holding) == 0 {
 			continue
 		}
@@ -259,7 +259,7 @@ func (s evaluation) dropOverflow(prev Record, rules *Rules) (left []types.UID) {
 				left = append(left, uid)
 			}
 		}
-		delete(s.claims, id)
+		delete(s.demands, id)
 		s.keepWithheld(id.Key, holding, prev)
 	}
 	return left
@@ -270,8 +270,8 @@ func (s evaluation) dropOverflow(prev Record, rules *Rules) (left []types.UID) {
 func (s evaluation) keepWithheld(key string, holding []*Rule, prev Record) {
 	id := ID{Key: key, Effect: corev1.TaintEffectNoExecute}
 	withheld := slices.ContainsFunc(holding, func(r *Rule) bool { return slices.Contains(r.withheld, id) })
-	if _, recorded := prev[id]; withheld && !recorded && len(s.claims[id].holding) == 0 {
-		delete(s.claims, id)
+	if _, recorded := prev[id]; withheld && !recorded && len(s.demands[id].holding) == 0 {
+		delete(s.demands, id)
 	}
 }
 
@@ -373,14 +373,14 @@ func uids(rules []*Rule) []types.UID {
 	return out
 }
 
-// union returns every claimed or recorded taint, sorted.
-func union(claims map[ID]claim, prev Record) []ID {
-	ids := make([]ID, 0, len(claims)+len(prev))
-	for id := range claims {
+// union returns every demanded or recorded taint, sorted.
+func union(demands map[ID]demand, prev Record) []ID {
+	ids := make([]ID, 0, len(demands)+len(prev))
+	for id := range demands {
 		ids = append(ids, id)
 	}
 	for id := range prev {
-		if _, both := claims[id]; !both {
+		if _, both := demands[id]; !both {
 			ids = append(ids, id)
 		}
 	}

@@ -22,19 +22,19 @@ type faultPool struct {
 	size int
 	// maxTainted replaces the limit of each fault, unless it is nil.
 	maxTainted *intstr.IntOrString
-	// queues has the claims of each fault, sorted with compareClaims.
-	queues map[Fault][]*faultClaim
-	// tallies counts, for the fault of each queue, the claims of all queues that match it.
+	// queues has the entries of each fault, sorted with compareEntrys.
+	queues map[Fault][]*faultEntry
+	// tallies counts, for the fault of each queue, the entries of all queues that match it.
 	tallies map[Fault]*spread.Tally
 	// changed is true if a slot may have become free since the last requeue.
 	changed bool
 }
 
-// faultyNode is a node of a pool. A sound one has no claims.
+// faultyNode is a node of a pool. A healthy one has no entries.
 type faultyNode struct {
-	pool   *faultPool
-	rack   string
-	claims []*faultClaim
+	pool    *faultPool
+	rack    string
+	entries []*faultEntry
 }
 
 // holder is who taints a node for a fault.
@@ -46,9 +46,9 @@ const (
 	noRule
 )
 
-// faultClaim is a node that uses a slot of a fault, or waits for one.
-type faultClaim struct {
-	spread.Claim
+// faultEntry is a node that uses a slot of a fault, or waits for one.
+type faultEntry struct {
+	spread.Candidate
 	fault  Fault
 	start  spread.Start
 	rack   string
@@ -59,35 +59,35 @@ type faultClaim struct {
 	denied bool
 }
 
-func compareClaims(a, b *faultClaim) int {
-	return cmp.Or(cmp.Compare(a.holder, b.holder), spread.Compare(a.Claim, b.Claim))
+func compareEntrys(a, b *faultEntry) int {
+	return cmp.Or(cmp.Compare(a.holder, b.holder), spread.Compare(a.Candidate, b.Candidate))
 }
 
-// addClaim adds a claim to those of a node, or merges it with the one for the same fault.
-func addClaim(claims []*faultClaim, c faultClaim) []*faultClaim {
-	known := findClaim(claims, c.fault)
+// addEntry adds an entry to those of a node, or merges it with the one for the same fault.
+func addEntry(entries []*faultEntry, c faultEntry) []*faultEntry {
+	known := findEntry(entries, c.fault)
 	if known == nil {
-		return append(claims, &c)
+		return append(entries, &c)
 	}
 	known.holder = min(known.holder, c.holder)
 	known.start = known.start.Earliest(c.start)
-	return claims
+	return entries
 }
 
-func findClaim(claims []*faultClaim, f Fault) *faultClaim {
-	if at := slices.IndexFunc(claims, func(c *faultClaim) bool { return c.fault.matches(f) }); at >= 0 {
-		return claims[at]
+func findEntry(entries []*faultEntry, f Fault) *faultEntry {
+	if at := slices.IndexFunc(entries, func(c *faultEntry) bool { return c.fault.matches(f) }); at >= 0 {
+		return entries[at]
 	}
 	return nil
 }
 
-// claims returns the faults for which a node fails the rule or is closed. A repair counts even while a reboot hides its fault. A
+// entries returns the faults for which a node fails the rule or is closed. A repair counts even while a reboot hides its fault. A
 // node that the rule does not select counts if something else closes it.
-func (r *Rule) claims(node *corev1.Node, observed Observed) (claims []*faultClaim) {
+func (r *Rule) entries(node *corev1.Node, observed Observed) (entries []*faultEntry) {
 	recorded := readTaintedFor(node)
 	add := func(f datedFault, by holder, fails bool) {
 		start := spread.StartOf(observed.Health.Host, f.Check, f.Reason, f.Began)
-		claims = addClaim(claims, faultClaim{Claim: spreadClaim(node, observed.Health, f.since), fault: f.Fault, start: start, holder: by, fails: fails})
+		entries = addEntry(entries, faultEntry{Candidate: candidateOf(node, observed.Health, f.since), fault: f.Fault, start: start, holder: by, fails: fails})
 	}
 	if r.Selects(node) && !r.Completed(node) && !r.Fulfilled(node, observed) {
 		by := noRule
@@ -111,12 +111,12 @@ func (r *Rule) claims(node *corev1.Node, observed Observed) (claims []*faultClai
 			add(f, noRule, false)
 		}
 	}
-	return claims
+	return entries
 }
 
-// spreadClaim returns how firmly a node is closed, for a fault that began at since.
-func spreadClaim(node *corev1.Node, health Health, since time.Time) spread.Claim {
-	c := spread.Claim{Node: node.Name, State: spread.Open, Since: since}
+// candidateOf returns how firmly a node is closed, for a fault that began at since.
+func candidateOf(node *corev1.Node, health Health, since time.Time) spread.Candidate {
+	c := spread.Candidate{Node: node.Name, State: spread.Open, Since: since}
 	if node.Annotations[RecordAnnotation] != "" {
 		c.State = spread.Held
 	}
@@ -134,36 +134,36 @@ func spreadClaim(node *corev1.Node, health Health, since time.Time) spread.Claim
 
 func newFaultCounter(maxTainted *intstr.IntOrString) *faultCounter {
 	newPool := func() *faultPool {
-		return &faultPool{maxTainted: maxTainted, queues: map[Fault][]*faultClaim{}, tallies: map[Fault]*spread.Tally{}}
+		return &faultPool{maxTainted: maxTainted, queues: map[Fault][]*faultEntry{}, tallies: map[Fault]*spread.Tally{}}
 	}
 	return &faultCounter{nodes: map[string]*faultyNode{}, pools: map[bool]*faultPool{false: newPool(), true: newPool()}}
 }
 
-// claimsOf accepts a nil counter.
-func (t *faultCounter) claimsOf(node string) []*faultClaim {
+// entriesOf accepts a nil counter.
+func (t *faultCounter) entriesOf(node string) []*faultEntry {
 	if t == nil || t.nodes[node] == nil {
 		return nil
 	}
-	return t.nodes[node].claims
+	return t.nodes[node].entries
 }
 
-// set replaces the claims of a node.
-func (t *faultCounter) set(node, rack string, gpuPool bool, claims []*faultClaim) {
+// set replaces the entries of a node.
+func (t *faultCounter) set(node, rack string, gpuPool bool, entries []*faultEntry) {
 	pool := t.pools[gpuPool]
-	for _, c := range claims {
+	for _, c := range entries {
 		c.rack = rack
 	}
 	if was := t.nodes[node]; was != nil {
-		for _, c := range claims {
-			before := findClaim(was.claims, c.fault)
+		for _, c := range entries {
+			before := findEntry(was.entries, c.fault)
 			c.denied = before != nil && before.denied
 		}
-		if was.pool == pool && was.rack == rack && slices.EqualFunc(was.claims, claims, func(a, b *faultClaim) bool { return *a == *b }) {
+		if was.pool == pool && was.rack == rack && slices.EqualFunc(was.entries, entries, func(a, b *faultEntry) bool { return *a == *b }) {
 			return
 		}
 	}
 	t.remove(node)
-	t.nodes[node] = &faultyNode{pool: pool, rack: rack, claims: claims}
+	t.nodes[node] = &faultyNode{pool: pool, rack: rack, entries: entries}
 	pool.size++
 	pool.changed = true
 	pool.enqueue(t.nodes[node])
@@ -178,9 +178,9 @@ func (t *faultCounter) remove(node string) {
 	}
 }
 
-// takeSlot reports whether a node's claim for a fault is within the limit, and reserves the slot if so. It accepts a nil counter.
+// takeSlot reports whether a node's entry for a fault is within the limit, and reserves the slot if so. It accepts a nil counter.
 func (t *faultCounter) takeSlot(node string, f Fault) bool {
-	c := findClaim(t.claimsOf(node), f)
+	c := findEntry(t.entriesOf(node), f)
 	if c == nil { // the rules have changed, and the node will be reconciled again
 		return false
 	}
@@ -195,17 +195,17 @@ func (t *faultCounter) takeSlot(node string, f Fault) bool {
 func (t *faultCounter) reserve(node string, f Fault, by holder) {
 	if n := t.nodes[node]; n != nil {
 		n.pool.dequeue(n)
-		n.claims = addClaim(n.claims, faultClaim{Claim: spread.Claim{Node: node}, fault: f, rack: n.rack, holder: by})
+		n.entries = addEntry(n.entries, faultEntry{Candidate: spread.Candidate{Node: node}, fault: f, rack: n.rack, holder: by})
 		n.pool.enqueue(n)
 	}
 }
 
 func (p *faultPool) enqueue(n *faultyNode) {
-	for _, c := range n.claims {
+	for _, c := range n.entries {
 		if p.tallies[c.fault] == nil {
 			p.tallies[c.fault] = p.count(c.fault)
 		}
-		at, _ := slices.BinarySearchFunc(p.queues[c.fault], c, compareClaims)
+		at, _ := slices.BinarySearchFunc(p.queues[c.fault], c, compareEntrys)
 		p.queues[c.fault] = slices.Insert(p.queues[c.fault], at, c)
 		for fault, tally := range p.tallies {
 			if fault.matches(c.fault) {
@@ -229,8 +229,8 @@ func (p *faultPool) count(f Fault) *spread.Tally {
 }
 
 func (p *faultPool) dequeue(n *faultyNode) {
-	for _, c := range n.claims {
-		at, _ := slices.BinarySearchFunc(p.queues[c.fault], c, compareClaims)
+	for _, c := range n.entries {
+		at, _ := slices.BinarySearchFunc(p.queues[c.fault], c, compareEntrys)
 		p.queues[c.fault] = slices.Delete(p.queues[c.fault], at, at+1)
 		for fault, tally := range p.tallies {
 			if fault.matches(c.fault) {
@@ -262,12 +262,12 @@ func (p *faultPool) limit(f Fault) int {
 	return p.count(f).Limit(p.size)
 }
 
-// hasSlot reports whether a claim uses a slot, or is within the limit of its fault.
-func (p *faultPool) hasSlot(c *faultClaim) bool {
+// hasSlot reports whether an entry uses a slot, or is within the limit of its fault.
+func (p *faultPool) hasSlot(c *faultEntry) bool {
 	ahead := 0
 	for fault, queue := range p.queues {
 		if fault.matches(c.fault) {
-			at, _ := slices.BinarySearchFunc(queue, c, compareClaims)
+			at, _ := slices.BinarySearchFunc(queue, c, compareEntrys)
 			ahead += at
 		}
 	}

@@ -22,9 +22,9 @@ type Limiter struct {
 	totals map[types.UID]*faultCounter
 }
 
-// totalClaim returns the claim of a node on maxTainted.
-func totalClaim(node string, by holder) []*faultClaim {
-	return []*faultClaim{{Claim: spread.Claim{Node: node}, holder: by}}
+// totalEntry returns the entry of a node on maxTainted.
+func totalEntry(node string, by holder) []*faultEntry {
+	return []*faultEntry{{Candidate: spread.Candidate{Node: node}, holder: by}}
 }
 
 // Rebuild replaces the rules and recounts all nodes. The caller must reconcile every node afterwards. observe is
@@ -45,29 +45,29 @@ func (l *Limiter) Rebuild(rules *Rules, nodes []*corev1.Node, observe func(*core
 			l.ObserveFaults(node, rules, observe(node))
 		}
 		for uid, t := range l.faults {
-			for _, c := range prev.faults[uid].claimsOf(node.Name) {
+			for _, c := range prev.faults[uid].entriesOf(node.Name) {
 				if c.holder != noRule { // its write may be in flight
 					t.reserve(node.Name, c.fault, c.holder)
 				}
 			}
 		}
 		for uid := range l.totals {
-			l.countTotal(node, rules.Get(uid), prev.totals[uid].claimsOf(node.Name))
+			l.countTotal(node, rules.Get(uid), prev.totals[uid].entriesOf(node.Name))
 		}
 	}
 }
 
-// countTotal records a node for the maxTainted of a rule. It has the given claims unless the rule holds it.
-func (l *Limiter) countTotal(node *corev1.Node, rule *Rule, claims []*faultClaim) {
+// countTotal records a node for the maxTainted of a rule. It has the given entries unless the rule holds it.
+func (l *Limiter) countTotal(node *corev1.Node, rule *Rule, entries []*faultEntry) {
 	t := l.totals[rule.UID]
 	if !rule.Selects(node) {
 		t.remove(node.Name)
 		return
 	}
 	if rule.ownsAny(ReadRecord(node)) {
-		claims = totalClaim(node.Name, thisRule)
+		entries = totalEntry(node.Name, thisRule)
 	}
-	t.set(node.Name, "", false, claims)
+	t.set(node.Name, "", false, entries)
 }
 
 // ObserveFaults records the faults of a node, and releases the slots that it has reserved but does not use. It must be called
@@ -75,7 +75,7 @@ func (l *Limiter) countTotal(node *corev1.Node, rule *Rule, claims []*faultClaim
 func (l *Limiter) ObserveFaults(node *corev1.Node, rules *Rules, observed Observed) {
 	for uid, t := range l.faults {
 		if rule := rules.Get(uid); rule != nil { // otherwise the caller has older rules
-			t.set(node.Name, racks.Of(node), observed.Health.GPUPool, rule.claims(node, observed))
+			t.set(node.Name, racks.Of(node), observed.Health.GPUPool, rule.entries(node, observed))
 		}
 	}
 }
@@ -99,8 +99,8 @@ func (l *Limiter) MayHold(rule types.UID, node string) bool {
 	if t == nil {
 		return true
 	}
-	if len(t.claimsOf(node)) == 0 {
-		t.set(node, "", false, totalClaim(node, noRule))
+	if len(t.entriesOf(node)) == 0 {
+		t.set(node, "", false, totalEntry(node, noRule))
 	}
 	return t.takeSlot(node, Fault{})
 }
@@ -108,7 +108,7 @@ func (l *Limiter) MayHold(rule types.UID, node string) bool {
 // FaultsAtLimit reports whether the rule has limitPerFault, and no fault for which the node fails it has a slot for the node.
 func (l *Limiter) FaultsAtLimit(rule types.UID, node string) bool {
 	t := l.faults[rule]
-	return t != nil && !slices.ContainsFunc(t.claimsOf(node), func(c *faultClaim) bool { return c.fails && t.nodes[node].pool.hasSlot(c) })
+	return t != nil && !slices.ContainsFunc(t.entriesOf(node), func(c *faultEntry) bool { return c.fails && t.nodes[node].pool.hasSlot(c) })
 }
 
 // awaitFaultSlot reports whether a spared node waits for a slot of a fault. It then must not keep others from one of maxTainted.
@@ -116,7 +116,7 @@ func (l *Limiter) awaitFaultSlot(rule types.UID, node string) bool {
 	if !l.FaultsAtLimit(rule, node) {
 		return false
 	}
-	for _, c := range l.faults[rule].claimsOf(node) {
+	for _, c := range l.faults[rule].entriesOf(node) {
 		c.denied = c.fails
 	}
 	return true
@@ -129,7 +129,7 @@ func (l *Limiter) Update(node *corev1.Node, rules *Rules, spared []types.UID) (r
 		switch rule := rules.Get(uid); {
 		case rule == nil: // the caller has older rules
 		case slices.Contains(spared, uid) && !l.awaitFaultSlot(uid, node.Name):
-			waiting := totalClaim(node.Name, noRule)
+			waiting := totalEntry(node.Name, noRule)
 			waiting[0].denied = true
 			t.remove(node.Name) // set would keep the earlier value of denied
 			l.countTotal(node, rule, waiting)
@@ -150,7 +150,7 @@ func (l *Limiter) Forget(node string) (requeue []string) {
 
 // Spares reports whether maxTainted spared the node in the last decision.
 func (l *Limiter) Spares(rule types.UID, node string) bool {
-	return slices.ContainsFunc(l.totals[rule].claimsOf(node), func(c *faultClaim) bool { return c.holder == noRule })
+	return slices.ContainsFunc(l.totals[rule].entriesOf(node), func(c *faultEntry) bool { return c.holder == noRule })
 }
 
 func (l *Limiter) takeRequeues() (requeue []string) {

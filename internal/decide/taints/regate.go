@@ -27,7 +27,7 @@ func (r *Rule) MayBeRebooting(node *corev1.Node) bool {
 	return node.Annotations[BootAnnotation] != "" || findCondition(node, string(corev1.NodeReady)).Status == corev1.ConditionUnknown
 }
 
-// holdDuringOutage claims the rule's taints for a node that may be rebooting. It never evicts, because the node may only be
+// holdDuringOutage demands the rule's taints for a node that may be rebooting. It never evicts, because the node may only be
 // unreachable for a moment.
 func (s evaluation) holdDuringOutage(rule *Rule) {
 	for _, t := range rule.Taints {
@@ -35,9 +35,9 @@ func (s evaluation) holdDuringOutage(rule *Rule) {
 		if id.Effect == corev1.TaintEffectNoExecute {
 			id.Effect = corev1.TaintEffectNoSchedule
 		}
-		if c := s.claims[id]; !slices.Contains(c.holding, rule) {
+		if c := s.demands[id]; !slices.Contains(c.holding, rule) {
 			c.holding = append(c.holding, rule)
-			s.claims[id] = c
+			s.demands[id] = c
 		}
 	}
 }

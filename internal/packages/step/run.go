@@ -34,7 +34,7 @@ const maxVerdict = 8 * TailSize
 // together with the verdict, if the verdict cannot be written.
 func Run(stop context.Context, o Order, journal io.Writer) (Verdict, error) {
 	v := Verdict{ID: o.ID, Invocation: os.Getenv("INVOCATION_ID"), StartedAt: time.Now(), Exit: -1}
-	if err := o.claim(v.Invocation); err != nil {
+	if err := o.markStarted(v.Invocation); err != nil {
 		return v, err
 	}
 	_ = statefile.Reserve(o.Verdict, maxVerdict) // the step may fill the disk; without the space, the write is still tried

@@ -35,8 +35,8 @@ type nodeReconciler struct {
 	self planner.Node
 	// members has the result of otherMembers.
 	members []planner.Node
-	// claims holds the grants that this reconcile has claimed.
-	claims map[ledger.Key]*ledger.Claim
+	// accepted holds the grants that this reconcile has accepted.
+	accepted map[ledger.Key]*ledger.Acceptance
 	// requeueDelay is when to reconcile again without an event. Zero means never.
 	requeueDelay time.Duration
 	// needsNodeWrite is true if the desired node metadata has changed. needsPass is true if another node may have
@@ -61,7 +61,7 @@ func (e *Executor) reconcileNode(ctx context.Context, name string) (time.Duratio
 	if node == nil {
 		e.forgetNode(name)
 		t := &nodeReconciler{o: &e.o, executor: e, snapshot: snapshot, now: time.Now()}
-		defer t.releaseClaims()
+		defer t.releaseAccepted()
 		_, err := t.reconcileMaintenances(ctx, name)
 		return t.requeueDelay, errors.Join(err, e.o.Leases.Release(ctx, name))
 	}
@@ -89,7 +89,7 @@ func (e *Executor) reconcileNode(ctx context.Context, name string) (time.Duratio
 	if err != nil {
 		return 0, err
 	}
-	defer t.releaseClaims()
+	defer t.releaseAccepted()
 	t.tendFaultyGPUs(ctx) // before a drain removes the pods
 	var errs []error
 	for _, nw := range t.relevantNodeWrights() {
@@ -136,25 +136,25 @@ func (r *nodeReconciler) keyOf(nodeWright string) ledger.Key {
 	return ledger.Key{Node: r.node.Name, NodeWright: nodeWright}
 }
 
-// claim reports whether a grant, which may be nil, is still valid. If it is, passes can no longer revoke it.
-func (r *nodeReconciler) claim(key ledger.Key, g *ledger.Grant) bool {
+// accept reports whether a grant, which may be nil, is still valid. If it is, passes can no longer revoke it.
+func (r *nodeReconciler) accept(key ledger.Key, g *ledger.Grant) bool {
 	if g == nil {
 		return false
 	}
-	claim, ok := r.o.Ledger.Claim(key, g.ID)
+	acceptance, ok := r.o.Ledger.Accept(key, g.ID)
 	if !ok {
 		return false
 	}
-	if r.claims == nil {
-		r.claims = map[ledger.Key]*ledger.Claim{}
+	if r.accepted == nil {
+		r.accepted = map[ledger.Key]*ledger.Acceptance{}
 	}
-	r.claims[key] = claim
+	r.accepted[key] = acceptance
 	return true
 }
 
-func (r *nodeReconciler) releaseClaims() {
-	for _, claim := range r.claims {
-		if claim.ReleaseUnlessSent() {
+func (r *nodeReconciler) releaseAccepted() {
+	for _, acceptance := range r.accepted {
+		if acceptance.ReleaseUnlessSent() {
 			r.o.Triggers.Wake()
 		}
 	}

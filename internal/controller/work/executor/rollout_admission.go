@@ -26,7 +26,7 @@ func (r *nodeReconciler) admit(ctx context.Context, w *view.NodeWright, planned 
 	if g == nil || w == nil || r.mustWait(w.Disruptive) {
 		return nil
 	}
-	if !r.executor.limiter.tryAcquire(w.Object.Name, r.node.Name) || !r.claim(r.keyOf(w.Object.Name), g) {
+	if !r.executor.limiter.tryAcquire(w.Object.Name, r.node.Name) || !r.accept(r.keyOf(w.Object.Name), g) {
 		return nil
 	}
 	if valid, err := r.verifyGrant(ctx, g); err != nil || !valid {

@@ -52,7 +52,7 @@ func (r *nodeReconciler) writeEdits(ctx context.Context, edits []planEdit) error
 	work, err := r.executor.plans.write(ctx, r.node, r.work, edits)
 	if !isTooLarge(err) && !isDenied(err) && !apierrors.IsTooManyRequests(err) {
 		for i := range edits {
-			r.claims[r.keyOf(edits[i].nodeWright)].MarkSent()
+			r.accepted[r.keyOf(edits[i].nodeWright)].MarkSent()
 		}
 	}
 	switch {

@@ -55,10 +55,10 @@ type Row struct {
 	Unknown bool
 }
 
-// IsQueued reports whether the node has a grant that no worker has claimed yet.
+// IsQueued reports whether the node has a grant that no worker has accepted yet.
 func (r *Row) IsQueued() bool {
-	unclaimed := r.Entry.Grant != nil && !r.Entry.Claimed
-	return unclaimed && !r.Unknown && r.Entry.Observed.State == planner.Idle
+	waiting := r.Entry.Grant != nil && !r.Entry.Accepted
+	return waiting && !r.Unknown && r.Entry.Observed.State == planner.Idle
 }
 
 // HoldReason returns why the node's work is paused according to the last pass, or "". Only a pass may resume the work,

@@ -23,27 +23,27 @@ func TestGrantProtocol(t *testing.T) {
 		}{
 			{"grant", true},
 			{"grant revoke", false},
-			{"grant revoke claim", false},
-			{"grant claim revoke", true},
-			{"grant claim release revoke", false},
-			{"grant claim send release revoke", true},
-			{"grant claim send release claim release revoke", true},
-			{"grant claim decline", false},
-			{"grant claim send decline grant revoke", false},
-			{"grant claim send observe", false},
+			{"grant revoke accept", false},
+			{"grant accept revoke", true},
+			{"grant accept release revoke", false},
+			{"grant accept send release revoke", true},
+			{"grant accept send release accept release revoke", true},
+			{"grant accept decline", false},
+			{"grant accept send decline grant revoke", false},
+			{"grant accept send observe", false},
 			{"observe grant", false},
 		} {
 			t.Run(kind+"/"+tc.steps, func(t *testing.T) {
 				l := New()
 				l.ObserveMaintenance(waiting)
 				l.Observe("n0", "loud", Observation{Startable: true}, nil)
-				var claim *Claim
+				var acceptance *Acceptance
 				steps := map[string]func(){
 					"grant":   func() { l.Grant(key, &Grant{ID: "a1"}) },
 					"revoke":  func() { l.Revoke(key) },
-					"claim":   func() { claim, _ = l.Claim(key, "a1") },
-					"send":    func() { claim.MarkSent() },
-					"release": func() { claim.ReleaseUnlessSent() },
+					"accept":  func() { acceptance, _ = l.Accept(key, "a1") },
+					"send":    func() { acceptance.MarkSent() },
+					"release": func() { acceptance.ReleaseUnlessSent() },
 					"decline": func() { l.Decline(key) },
 					"observe": func() {
 						l.UpdateMaintenance(active)
@@ -54,10 +54,10 @@ func TestGrantProtocol(t *testing.T) {
 				for step := range strings.FieldsSeq(tc.steps) {
 					steps[step]()
 				}
-				if _, ok := l.Claim(key, "another"); ok {
-					t.Error("claimed a grant with another ID")
+				if _, ok := l.Accept(key, "another"); ok {
+					t.Error("accepted a grant with another ID")
 				}
-				if _, ok := l.Claim(key, "a1"); ok != tc.keepsSlot {
+				if _, ok := l.Accept(key, "a1"); ok != tc.keepsSlot {
 					t.Errorf("grant is valid: %t, want %t", ok, tc.keepsSlot)
 				}
 			})

@@ -26,7 +26,7 @@ import (
 type Ledger struct {
 	snapshot atomic.Pointer[view.Snapshot]
 	unready  atomic.Pointer[planner.Unready]
-	// unreviewed is true if a pass could not revoke a grant because it was claimed.
+	// unreviewed is true if a pass could not revoke a grant because it was accepted.
 	unreviewed atomic.Bool
 
 	// mu guards the fields below. Work and its grant change together, so a pass always counts the slot.

@@ -60,7 +60,7 @@ func gatedBatches(r *planner.Rollout, rows []ledger.Row) []bool {
 	return gated
 }
 
-// revoke removes a grant unless a worker has claimed it in the meantime, and then rebuilds the member.
+// revoke removes a grant unless a worker has accepted it in the meantime, and then rebuilds the member.
 func (p *pass) revoke(w *view.NodeWright, r *ledger.Row, m *planner.Member) {
 	p.o.Ledger.Revoke(ledger.Key{Node: r.Node.Name, NodeWright: w.Object.Name})
 	row, _ := p.readRow(w, m.Node, r)

@@ -63,7 +63,7 @@ func (p *pass) readRow(w *view.NodeWright, node int, r *ledger.Row) (row planner
 	}
 	if g := r.Entry.Grant; g != nil {
 		row.Granted = &g.Slot
-		if r.Entry.Claimed {
+		if r.Entry.Accepted {
 			p.o.Ledger.MarkUnreviewed()
 		}
 	}

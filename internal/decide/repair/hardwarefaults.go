@@ -8,24 +8,24 @@ import (
 	"github.com/fettle-dev/fettle/internal/reasons/builtin"
 )
 
-// claim is a fault of a node's hardware that a rule matches, also during its `for`. Rollouts leave the node to that rule.
-type claim struct {
+// hardwareFault is a fault of a node's hardware that a rule matches, also during its `for`. Rollouts leave the node to that rule.
+type hardwareFault struct {
 	rule int
 	// fault is empty for a Planned rule.
 	fault *occurrence
 }
 
-// addClaims must follow addOccurrences for the same faults.
-func (e *evaluation) addClaims(n *Node, rule int, found []faults.Match) {
+// addHardwareFaults must follow addOccurrences for the same faults.
+func (e *evaluation) addHardwareFaults(n *Node, rule int, found []faults.Match) {
 	for i := range found {
 		if e.rule(rule).WhenIdle || !isOfHardware(n, &found[i]) {
 			continue
 		}
-		c := claim{rule, &occurrence{}}
+		c := hardwareFault{rule, &occurrence{}}
 		if known := e.occurrences[faults.OfTrigger(&found[i].Trigger)]; len(known) > 0 && known[len(known)-1].node == n {
 			c.fault = known[len(known)-1]
 		}
-		e.claims[n.Node.Name] = append(e.claims[n.Node.Name], c)
+		e.hardwareFaults[n.Node.Name] = append(e.hardwareFaults[n.Node.Name], c)
 	}
 }
 
@@ -35,14 +35,14 @@ func isOfHardware(n *Node, fault *faults.Match) bool {
 	})
 }
 
-// dropClaims keeps rollouts from waiting for a repair that does not come.
-func (e *evaluation) dropClaims(node string, rule *fettlev1alpha1.RepairRule) {
-	e.claims[node] = slices.DeleteFunc(e.claims[node], func(c claim) bool { return e.rule(c.rule) == rule })
+// dropHardwareFaults keeps rollouts from waiting for a repair that does not come.
+func (e *evaluation) dropHardwareFaults(node string, rule *fettlev1alpha1.RepairRule) {
+	e.hardwareFaults[node] = slices.DeleteFunc(e.hardwareFaults[node], func(c hardwareFault) bool { return e.rule(c.rule) == rule })
 }
 
 // ruleFor returns planner.Node.NeedsRepair. A node that has only the fault of a storm is probably sound, and a rollout may be the fix.
 func (r *Result) ruleFor(node string) string {
-	for _, c := range r.claims[node] {
+	for _, c := range r.hardwareFaults[node] {
 		if !IsDryRun(r.policy) && c.fault.storm == nil {
 			return r.policy.Name + "/" + r.policy.Spec.Rules[c.rule].Name
 		}

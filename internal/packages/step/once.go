@@ -14,9 +14,9 @@ import (
 // contains the unit's invocation ID and is valid only until the next boot.
 func startMarkerPath(verdict string) string { return verdict + ".begun" }
 
-// claim reserves the order for one invocation of its unit. An order runs only once: if a user restarts the unit, the
+// markStarted reserves the order for one invocation of its unit. An order runs only once: if a user restarts the unit, the
 // step must not run again, possibly next to processes left by the first run.
-func (o Order) claim(invocation string) error {
+func (o Order) markStarted(invocation string) error {
 	path := startMarkerPath(o.Verdict)
 	if err := statefile.MkdirAll(filepath.Dir(path), 0o700); err != nil {
 		return fmt.Errorf("create verdict directory: %w", err)
