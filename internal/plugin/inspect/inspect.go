@@ -1,5 +1,5 @@
-// Package inspect has the commands that only read the cluster: status, hosts, why, wait, rollout status and version. It
-// loads objects with package fleet, and prints what that package computes.
+// Package inspect has the commands that only read the cluster: status, hosts, why, wait, faults, history, ticket, rollout
+// status and version. It loads objects with package fleet, and prints what the packages fleet, status, why, history and tickets compute.
 package inspect
 
 import (
@@ -13,13 +13,12 @@ import (
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/plugin/fleet"
 	"github.com/fettle-dev/fettle/internal/plugin/session"
-	"github.com/fettle-dev/fettle/internal/text"
 	"github.com/fettle-dev/fettle/internal/version"
 )
 
 // Commands returns the subcommands of the root.
 func Commands(s *session.Session) []*cobra.Command {
-	return []*cobra.Command{newStatus(s), newHosts(s), newWhy(s), newWait(s), newVersion(s)}
+	return []*cobra.Command{newStatus(s), newHosts(s), newWhy(s), newWait(s), newVersion(s), newFaults(s), newHistory(s), newTicket(s)}
 }
 
 // RolloutCommands returns the subcommands of "rollout".
@@ -107,14 +106,6 @@ func colorColumn(at int) func(int, string) session.Style {
 		}
 		return styleOf(cell)
 	}
-}
-
-// brief shortens a message to one line, unless the output is wide.
-func brief(s *session.Session, message string, limit int) string {
-	if s.Output == session.Wide {
-		return session.OneLine(message)
-	}
-	return text.Truncate(session.OneLine(message), limit)
 }
 
 // pauseLines describes the fleet-wide pause, if there is one.

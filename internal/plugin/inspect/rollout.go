@@ -85,7 +85,7 @@ func printRollouts(s *session.Session, rollouts []fleet.Rollout) {
 		for _, w := range r.Waits {
 			waits = append(waits, w.Type)
 		}
-		table.Add(r.Name, r.Status, fmt.Sprintf("%d/%d", r.Complete, r.Total), strings.Join(waits, ","), brief(s, r.Packages, 60))
+		table.Add(r.Name, r.Status, fmt.Sprintf("%d/%d", r.Complete, r.Total), strings.Join(waits, ","), s.Brief(r.Packages, 60))
 	}
 	s.PrintColumns(table)
 }
@@ -118,7 +118,7 @@ const (
 func printRollout(s *session.Session, r *fleet.Rollout, now time.Time) {
 	printPause(s, r.FleetPause)
 	s.Paint(session.Bold, why.Headline(r))
-	fmt.Fprintf(s.Out, "\nPackages: %s\n", brief(s, cmp.Or(r.Packages, "none"), 100))
+	fmt.Fprintf(s.Out, "\nPackages: %s\n", s.Brief(cmp.Or(r.Packages, "none"), 100))
 	if len(r.Compartments) > 0 {
 		table := session.NewColumns("COMPARTMENT", "PROGRESS", "COMPLETE", "ACTIVE", "BUDGET", "BATCHES")
 		for i := range r.Compartments {
@@ -136,7 +136,7 @@ func printRollout(s *session.Session, r *fleet.Rollout, now time.Time) {
 	if lines = append(lines, waitLines(r)...); len(lines) > 0 {
 		fmt.Fprintln(s.Out)
 		for _, line := range lines {
-			fmt.Fprintln(s.Out, brief(s, line, 240))
+			fmt.Fprintln(s.Out, s.Brief(line, 240))
 		}
 		fmt.Fprintln(s.Out, "Next:", s.Hints().Plugin("why", "nodewright/"+r.Name))
 	}
@@ -157,7 +157,7 @@ func printAdmitted(s *session.Session, nodes []fleet.NodeWork, now time.Time) {
 		if n.Batch > 0 {
 			batch = fmt.Sprint(n.Batch)
 		}
-		table.Add(n.Node, n.Phase, n.Compartment, batch, n.Package, n.Stage, fleet.Age(n.Since, now), brief(s, cmp.Or(n.Message, n.Reason), 60))
+		table.Add(n.Node, n.Phase, n.Compartment, batch, n.Package, n.Stage, fleet.Age(n.Since, now), s.Brief(cmp.Or(n.Message, n.Reason), 60))
 	}
 	fmt.Fprintln(s.Out)
 	s.PrintColumns(table)

@@ -146,7 +146,7 @@ func printStatus(s *session.Session, st *status.Status) {
 		}
 		title := section.title + ":"
 		for _, line := range lines {
-			s.Paragraph(fmt.Sprintf("%-12s ", title), session.Plain, "", brief(s, line, 140))
+			s.Paragraph(fmt.Sprintf("%-12s ", title), session.Plain, "", s.Brief(line, 140))
 			title = ""
 		}
 	}
@@ -171,9 +171,9 @@ func printStatus(s *session.Session, st *status.Status) {
 			fmt.Fprintf(s.Out, "  and %d more; -o wide shows all\n", len(st.Problems)-i)
 			break
 		}
-		message := ": " + brief(s, p.Message, 160)
+		message := ": " + s.Brief(p.Message, 160)
 		if p.SwitchOff != "" {
-			message += "; " + brief(s, p.SwitchOff, 160)
+			message += "; " + s.Brief(p.SwitchOff, 160)
 		}
 		s.Paragraph("  ", session.Bold, session.OneLine(p.Subject+" ("+p.Reason+")"), message)
 		s.PrintCommand(session.Plain, p.Command)

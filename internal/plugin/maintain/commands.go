@@ -1,5 +1,5 @@
-// Package maintain provides the commands for Maintenances and RepairPolicies: reboot, test, hold, release, cancel, faults,
-// history, ticket and repairs. They create Maintenances, or change their spec. The controller does the work.
+// Package maintain provides the commands for Maintenances and RepairPolicies: reboot, test, hold, release, cancel and
+// repairs. They create Maintenances, or change their spec. The controller does the work.
 package maintain
 
 import (
@@ -14,5 +14,5 @@ func Commands(s *session.Session) []*cobra.Command {
 	for _, cmd := range all {
 		cmd.GroupID = session.GroupOperate
 	}
-	return append(all, newFaults(s), newHistory(s), newTicket(s))
+	return all
 }

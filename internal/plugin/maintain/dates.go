@@ -10,6 +10,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/sets"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/plugin/moment"
 	"github.com/fettle-dev/fettle/internal/text"
 )
 
@@ -40,8 +41,8 @@ func (d *date) Set(text string) error {
 	if strings.EqualFold(text, noDate) {
 		return nil
 	}
-	at, err := parseFuture(text, time.Now())
-	later, _ := parseFuture(text, at) // an error has the same time
+	at, err := moment.ParseFuture(text, time.Now())
+	later, _ := moment.ParseFuture(text, at) // an error has the same time
 	d.at, d.moves = &metav1.Time{Time: at}, !later.Equal(at)
 	return err
 }
@@ -51,7 +52,7 @@ func formatDate(at *metav1.Time) string {
 	if at == nil {
 		return ""
 	}
-	return formatMoment(at.Local())
+	return moment.Format(at.Local())
 }
 
 func (d *dates) addDateFlags(cmd *cobra.Command) {

@@ -98,7 +98,7 @@ func (t *tracker) printGPUTests() {
 	fmt.Fprintln(t.s.Out)
 	for _, outcome := range []fettlev1alpha1.GPUTestOutcome{fettlev1alpha1.GPUTestPassed, fettlev1alpha1.GPUNotTested, fettlev1alpha1.GPUTestFailed} {
 		if names := nodes[outcome]; len(names) > 0 {
-			t.printf("%s: %s (%s)", outcome, fleet.Count(len(names), "node"), text.Some(names, maxNames))
+			t.printf("%s: %s (%s)", outcome, fleet.Count(len(names), "node"), text.Some(names, session.MaxNames))
 		}
 	}
 }

@@ -10,10 +10,8 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client/fake"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
-	"github.com/fettle-dev/fettle/internal/plugin/fleet"
 	"github.com/fettle-dev/fettle/internal/plugin/fleet/fleettest"
 	"github.com/fettle-dev/fettle/internal/plugin/session"
-	"github.com/fettle-dev/fettle/internal/plugin/tickets"
 	"github.com/fettle-dev/fettle/test/must"
 )
 
@@ -113,12 +111,4 @@ func TestResultsOfGPUTests(t *testing.T) {
 			fleettest.InOrder(t, out.String(), test.want...)
 		})
 	}
-}
-
-func TestTicketOfAFailedGPUTest(t *testing.T) {
-	s, out := capture()
-	ticket := tickets.Of(fleettest.Cluster(t, fleettest.FailedGPUTest()...), "a", "", fleet.Hints{})
-	printTicket(s, &ticket)
-	fleettest.InOrder(t, strings.Join(strings.Fields(out.String()), " "),
-		"Action: replace the GPU", "slot SXM4", "Serial: GPU-NOW", "Last GPU test: Failed at 2026-01-01T11:55:00Z: wrong data", "release a", "!reboot")
 }

@@ -6,14 +6,13 @@ import (
 	"testing/synctest"
 	"time"
 
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/util/validation"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/client/fake"
-	"sigs.k8s.io/yaml"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/plugin/fleet/fleettest"
 	"github.com/fettle-dev/fettle/internal/plugin/session"
 )
 
@@ -31,15 +30,7 @@ const (
 	awaitsRelease = `status: {phase: Waiting, waitingFor: {reason: NodeOnHold}}`
 )
 
-func parse(name string, parts ...string) *fettlev1alpha1.Maintenance {
-	m := &fettlev1alpha1.Maintenance{ObjectMeta: metav1.ObjectMeta{Name: name, UID: "uid"}, Spec: fettlev1alpha1.MaintenanceSpec{NodeName: "a", Reason: "r"}}
-	for _, part := range parts {
-		if err := yaml.UnmarshalStrict([]byte(part), m); err != nil {
-			panic(err)
-		}
-	}
-	return m
-}
+var parse = fleettest.Maintenance
 
 func TestCommandsPickTheirMaintenances(t *testing.T) {
 	all := []*fettlev1alpha1.Maintenance{

@@ -43,7 +43,7 @@ func (o *options) addFlags(cmd *cobra.Command, reason, until string) {
 // not set.
 func (o *options) parse(cmd *cobra.Command, args []string) (err error) {
 	for _, arg := range args {
-		if name, found := maintenanceName(arg); found {
+		if name, found := operate.MaintenanceName(arg); found {
 			o.names = append(o.names, name)
 		} else {
 			o.patterns = append(o.patterns, arg)
@@ -72,12 +72,6 @@ func (o *options) parse(cmd *cobra.Command, args []string) (err error) {
 	return nil
 }
 
-// maintenanceName parses maintenance/NAME, with the spellings of the kind that kubectl accepts.
-func maintenanceName(arg string) (name string, found bool) {
-	kind, name, found := strings.Cut(arg, "/")
-	return name, found && slices.Contains([]string{"maintenance", "maintenances"}, strings.TrimSuffix(strings.ToLower(kind), ".fettle.dev"))
-}
-
 // nodes returns the sorted names of the nodes that the patterns or the selector match.
 func (o *options) nodes(ctx context.Context, c client.Client) ([]string, error) {
 	if len(o.patterns) == 0 && o.labels == "" {
@@ -87,19 +81,7 @@ func (o *options) nodes(ctx context.Context, c client.Client) ([]string, error) 
 	if err != nil {
 		return nil, err
 	}
-	return matchNodes(nodes, o.patterns, o.selector)
-}
-
-// matchNodes returns the names of the nodes that match the patterns and the selector, of which there must be one.
-func matchNodes(nodes []operate.Node, patterns []string, selector labels.Selector) ([]string, error) {
-	nodes, err := operate.MatchNodes(nodes, patterns)
-	if err != nil {
-		return nil, err
-	}
-	if nodes = slices.DeleteFunc(nodes, func(n operate.Node) bool { return !selector.Matches(labels.Set(n.Labels)) }); len(nodes) == 0 {
-		return nil, fmt.Errorf("no node has the labels %s; compare them with: kubectl get nodes --show-labels", selector)
-	}
-	return operate.Names(nodes), nil
+	return operate.MatchNames(nodes, o.patterns, o.selector)
 }
 
 // namesOneNode reports whether the only argument is the name of the one selected node.

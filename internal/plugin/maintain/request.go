@@ -17,6 +17,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/cli"
 	"github.com/fettle-dev/fettle/internal/gpureport"
 	"github.com/fettle-dev/fettle/internal/plugin/fleet"
+	"github.com/fettle-dev/fettle/internal/plugin/moment"
 	"github.com/fettle-dev/fettle/internal/plugin/operate"
 	"github.com/fettle-dev/fettle/internal/plugin/session"
 )
@@ -48,7 +49,7 @@ and drained when they have finished. With --when-idle, it is not cordoned until 
 evicts them. With --evict-after, every request waits for them until that time, and no longer. From then on it goes
 before planned work that only waits for jobs.
 
-` + timeHelp + `
+` + moment.Help + `
 
 If a person or another tool has cordoned a node, the work waits until that cordon is an hour old. It does not wait if it
 is urgent, or if you name only that node.
@@ -198,9 +199,9 @@ func (r *request) skipDone(s *session.Session, existing []fettlev1alpha1.Mainten
 		return nodes
 	}
 	times := slices.SortedFunc(maps.Values(ended), time.Time.Compare)
-	when := "on " + formatMoment(times[0])
+	when := "on " + moment.Format(times[0])
 	if last := times[len(times)-1]; last.After(times[0]) {
-		when = "between " + formatMoment(times[0]) + " and " + formatMoment(last)
+		when = "between " + moment.Format(times[0]) + " and " + moment.Format(last)
 	}
 	done := operate.DescribeNodes(slices.Sorted(maps.Keys(ended)))
 	if !leavesOut {

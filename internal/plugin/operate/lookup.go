@@ -156,3 +156,21 @@ func NodeWrightFlag(s *session.Session, cmd *cobra.Command, name *string, usage 
 	cmd.Flags().Lookup("skyhook").Hidden = true
 	_ = cmd.RegisterFlagCompletionFunc("nodewright", s.CompleteNodeWrights) // the flag exists
 }
+
+// MaintenanceName parses maintenance/NAME, with the spellings of the kind that kubectl accepts.
+func MaintenanceName(arg string) (name string, found bool) {
+	kind, name, found := strings.Cut(arg, "/")
+	return name, found && slices.Contains([]string{"maintenance", "maintenances"}, strings.TrimSuffix(strings.ToLower(kind), ".fettle.dev"))
+}
+
+// MatchNames returns the names of the nodes that match the patterns and the selector, of which there must be one.
+func MatchNames(nodes []Node, patterns []string, selector labels.Selector) ([]string, error) {
+	nodes, err := MatchNodes(nodes, patterns)
+	if err != nil {
+		return nil, err
+	}
+	if nodes = slices.DeleteFunc(nodes, func(n Node) bool { return !selector.Matches(labels.Set(n.Labels)) }); len(nodes) == 0 {
+		return nil, fmt.Errorf("no node has the labels %s; compare them with: kubectl get nodes --show-labels", selector)
+	}
+	return Names(nodes), nil
+}

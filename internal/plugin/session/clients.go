@@ -2,6 +2,7 @@ package session
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"net"
@@ -130,4 +131,26 @@ func (s *Session) Loader() (*fleet.Loader, error) {
 		return nil, err
 	}
 	return &fleet.Loader{Kube: kube, Namespace: s.Namespace(), Clock: s.clock}, nil
+}
+
+// LoadWithFailures reads the objects of nodes, and possibly of others, with the hardware that has failed elsewhere. Without nodes, it
+// reads all. It warns of what it could not read.
+func (s *Session) LoadWithFailures(ctx context.Context, parts fleet.Parts, nodes ...string) (*fleet.Objects, error) {
+	loader, err := s.Loader()
+	if err != nil {
+		return nil, err
+	}
+	only := ""
+	if len(nodes) == 1 {
+		only = nodes[0]
+	}
+	o, err := loader.LoadNamed(ctx, parts, only)
+	if err != nil {
+		return nil, err
+	}
+	loader.LoadFailures(ctx, o, only)
+	for _, err := range o.Unread {
+		s.Warnf("the answer is incomplete: %s", s.Explain(ctx, err))
+	}
+	return o, nil
 }

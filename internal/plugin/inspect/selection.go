@@ -1,4 +1,4 @@
-package maintain
+package inspect
 
 import (
 	"slices"
@@ -66,6 +66,6 @@ func (sel *selection) match(o *fleet.Objects) (sets.Set[string], error) {
 			nodes = append(nodes, deleted)
 		}
 	}
-	names, err := matchNodes(nodes, sel.patterns, sel.selector)
+	names, err := operate.MatchNames(nodes, sel.patterns, sel.selector)
 	return sets.New(names...), err
 }

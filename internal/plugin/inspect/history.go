@@ -1,4 +1,4 @@
-package maintain
+package inspect
 
 import (
 	"cmp"
@@ -130,7 +130,7 @@ func printHistory(s *session.Session, node string, history history.NodeHistory, 
 		return
 	}
 	slices.SortStableFunc(rows, func(a, b historyRow) int { return a.at.Compare(b.at) })
-	columns := wide(s, []string{"NAME", "AGE", "TOOK", "STATE", "SOURCE", "BY", "STEPS", "REASON"}, "MESSAGE")
+	columns := s.Headings([]string{"NAME", "AGE", "TOOK", "STATE", "SOURCE", "BY", "STEPS", "REASON"}, "MESSAGE")
 	table := session.NewColumns(append(columns, "RELEASED-BY")...)
 	for _, row := range rows {
 		table.Add(append(row.cells[:len(columns)], row.releasedBy)...)
@@ -178,7 +178,7 @@ func maintenanceRow(s *session.Session, m *fleet.Maintenance, now time.Time) his
 		}
 	}
 	message := strings.TrimSuffix(strings.Join(append(messages, m.Detail()), "; "), "; ")
-	return historyRow{m.Created, []any{m.Name, fleet.Age(m.Created, now), m.Took(now), m.State(), m.Source(), m.RequestedBy, strings.Join(attempts, ", "), reasonOf(s, m), message}, m.ReleasedBy}
+	return historyRow{m.Created, []any{m.Name, fleet.Age(m.Created, now), m.Took(now), m.State(), m.Source(), m.RequestedBy, strings.Join(attempts, ", "), s.BriefReason(m), message}, m.ReleasedBy}
 }
 
 func rolloutRow(in *history.Interruption, now time.Time) historyRow {

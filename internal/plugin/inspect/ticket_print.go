@@ -1,4 +1,4 @@
-package maintain
+package inspect
 
 import (
 	"cmp"
@@ -29,7 +29,7 @@ func printTickets(s *session.Session, list tickets.Listing) {
 }
 
 func printTicketTable(s *session.Session, list tickets.Listing) {
-	table := session.NewColumns(wide(s, []string{"NODE", "AGE", "WAITS FOR", "SAFE TO SWITCH OFF", "FAULT", "PART"}, "SYSTEM SERIAL", "PROVIDER ID", "RACK", "PLANNED HOLD")...)
+	table := session.NewColumns(s.Headings([]string{"NODE", "AGE", "WAITS FOR", "SAFE TO SWITCH OFF", "FAULT", "PART"}, "SYSTEM SERIAL", "PROVIDER ID", "RACK", "PLANNED HOLD")...)
 	for _, t := range list.All() {
 		if r := t.Rack; r != nil {
 			table.Add(fmt.Sprintf("%s and %d more", t.Node, len(r.Nodes)-1), fleet.Age(t.WaitsSince(), t.Time), t.WaitsFor, r.CountSafe(),
@@ -42,7 +42,7 @@ func printTicketTable(s *session.Session, list tickets.Listing) {
 	}
 	s.PrintColumns(table)
 	if open := list.OpenNodes(); len(open) > 0 {
-		fmt.Fprintf(s.Out, "\nStill open to new jobs: %s.\n", session.Some(open, maxNames))
+		fmt.Fprintf(s.Out, "\nStill open to new jobs: %s.\n", session.Some(open, session.MaxNames))
 	}
 }
 

@@ -1,4 +1,4 @@
-package maintain
+package inspect
 
 import (
 	"strings"
@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/fettle-dev/fettle/internal/plugin/fleet"
+	"github.com/fettle-dev/fettle/internal/plugin/fleet/fleettest"
 	"github.com/fettle-dev/fettle/internal/plugin/history"
 	"github.com/fettle-dev/fettle/internal/plugin/session"
 )
@@ -46,14 +47,14 @@ func TestOnlyACompleteSumIsATotal(t *testing.T) {
 func TestHistoryShowsHowAndWhenAQuarantineEnded(t *testing.T) {
 	const ended = `status: {startTime: "2026-01-01T00:00:00Z", releaseTime: "2026-01-01T05:00:00Z", releaseReason: Released}`
 	for change, want := range map[string]string{
-		released: "5h Quarantined (released)",
+		`spec: {released: true}`:                         "5h Quarantined (released)",
 		`spec: {released: true, cancelled: true}`:        "5h Quarantined (released by force)",
 		`status: {releaseReason: PartReplaced}`:          "5h Quarantined (part replaced)",
 		`status: {releaseReason: Recovered}`:             "5h Quarantined (recovered)",
 		`status: {releaseTime: null, releaseReason: ""}`: "9h Quarantined",
 	} {
 		var out strings.Builder
-		history := history.NodeHistory{Maintenances: []fleet.Maintenance{fleet.SummarizeMaintenance(parse("m", quarantined, ended, change))}}
+		history := history.NodeHistory{Maintenances: []fleet.Maintenance{fleet.SummarizeMaintenance(fleettest.Maintenance("m", quarantinedReboot, ended, change))}}
 		printHistory(session.New(session.DefaultProgram, strings.NewReader(""), &out, &out), "a", history, time.Date(2026, 1, 1, 9, 0, 0, 0, time.UTC))
 		if got := strings.Join(strings.Fields(out.String()), " "); !strings.Contains(got, want) {
 			t.Errorf("%s: got %q, want %q", change, got, want)

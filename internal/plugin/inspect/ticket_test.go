@@ -1,4 +1,4 @@
-package maintain
+package inspect
 
 import (
 	"strings"
@@ -7,13 +7,16 @@ import (
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/plugin/fleet"
+	"github.com/fettle-dev/fettle/internal/plugin/fleet/fleettest"
 	"github.com/fettle-dev/fettle/internal/plugin/history"
 	"github.com/fettle-dev/fettle/internal/plugin/session"
 	"github.com/fettle-dev/fettle/internal/plugin/tickets"
 )
 
+const quarantinedReboot = `{spec: {steps: [{reboot: {}}]}, status: {phase: Quarantined, endTime: "2026-01-01T00:00:00Z"}}`
+
 func TestTextOfANodeStaysInItsField(t *testing.T) {
-	m := parse("m", aReboot, quarantined, `status: {evidence: {system: {serial: &text "x\e[2J\nforged"}, location: {clique: *text, chassis: *text, tray: *text},
+	m := fleettest.Maintenance("m", quarantinedReboot, `status: {evidence: {system: {serial: &text "x\e[2J\nforged"}, location: {clique: *text, chassis: *text, tray: *text},
   faults: [{reason: *text, message: *text, subjects: [*text], kernelLog: [*text]}], faultyParts: [{serial: *text, address: *text}]}}`)
 	var out strings.Builder
 	s := session.New(session.DefaultProgram, strings.NewReader(""), &out, &out)
@@ -29,7 +32,7 @@ func TestTextOfANodeStaysInItsField(t *testing.T) {
 }
 
 func TestTicketSeparatesWhatWasDoneFromWhatRemains(t *testing.T) {
-	m := parse("m", aReboot, quarantined, `status: {attempts: [{action: reboot, result: TimedOut}], changedParts: [{kind: GPU, old: OLD, new: NEW, faulty: true}],
+	m := fleettest.Maintenance("m", quarantinedReboot, `status: {attempts: [{action: reboot, result: TimedOut}], changedParts: [{kind: GPU, old: OLD, new: NEW, faulty: true}],
   evidence: {faults: [{reason: GPULost}], faultyParts: [{kind: GPU, serial: OLD}]}}`)
 	var out strings.Builder
 	s := session.New(session.DefaultProgram, strings.NewReader(""), &out, &out)
@@ -45,7 +48,7 @@ func TestTicketSeparatesWhatWasDoneFromWhatRemains(t *testing.T) {
 }
 
 func TestTicketLeadsWithTheActionAndRepeatsNothing(t *testing.T) {
-	m := parse("m", aReboot, quarantined, `{spec: {reason: infiniband reports InfiniBandPortLost, repair: {policy: p, rule: r}},
+	m := fleettest.Maintenance("m", quarantinedReboot, `{spec: {reason: infiniband reports InfiniBandPortLost, repair: {policy: p, rule: r}},
   status: {reason: NeedsTechnician, message: infiniband reports InfiniBandPortLost, evidence: {
     faults: [{check: infiniband, reason: InfiniBandPortLost, subjects: [mlx5_2/1], message: "no link; if this is intended, run: nodeagent inventory accept"}],
     faultyParts: [{kind: RDMACard, name: mlx5_2, address: "0000:82:00.0", serial: CARD-1}]}}}`)
@@ -84,4 +87,13 @@ func TestWorkloadsArePrintedOnceAndAsText(t *testing.T) {
 			t.Errorf("%s: got %q", name, got)
 		}
 	}
+}
+
+func TestTicketOfAFailedGPUTest(t *testing.T) {
+	var out strings.Builder
+	s := session.New(session.DefaultProgram, strings.NewReader(""), &out, &out)
+	ticket := tickets.Of(fleettest.Cluster(t, fleettest.FailedGPUTest()...), "a", "", fleet.Hints{})
+	printTicket(s, &ticket)
+	fleettest.InOrder(t, strings.Join(strings.Fields(out.String()), " "),
+		"Action: replace the GPU", "slot SXM4", "Serial: GPU-NOW", "Last GPU test: Failed at 2026-01-01T11:55:00Z: wrong data", "release a", "!reboot")
 }

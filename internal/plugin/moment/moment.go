@@ -1,4 +1,5 @@
-package maintain
+// Package moment parses and prints the times in the plugin's flags, such as "Thu 10:00" or 3d. It does not read the clock.
+package moment
 
 import (
 	"cmp"
@@ -11,26 +12,30 @@ import (
 	"github.com/fettle-dev/fettle/internal/cli"
 )
 
-// momentLayout is how the commands print a time. parseTime reads it.
+// momentLayout is how the commands print a time. Parse reads it.
 const momentLayout = "Mon 2006-01-02 15:04:05 MST"
 
-// formatMoment returns a time in its own zone, and without seconds if it has none.
-func formatMoment(t time.Time) string {
+// Format returns a time in its own zone, and without seconds if it has none.
+func Format(t time.Time) string {
 	if t.Second() == 0 {
 		return t.Format(strings.Replace(momentLayout, ":05", "", 1))
 	}
 	return t.Format(momentLayout)
 }
 
-// timeHelp describes what parseTime reads.
-const timeHelp = `A time is "2027-01-08 10:00", a date, a weekday as in "Thu 10:00", RFC 3339, RFC 1123 with or without its weekday as in
+// Help describes what Parse reads.
+const Help = `A time is "2027-01-08 10:00", a date, a weekday as in "Thu 10:00", RFC 3339, RFC 1123 with or without its weekday as in
 "8 Jan 2027 10:00:00 GMT", or a duration such as 3d. It is local unless it ends in a zone, such as UTC, +01:00 or
 Europe/Berlin.`
 
-// direction is whether a weekday or a duration counts forwards or backwards from now.
-type direction int
+// Direction is whether a weekday or a duration counts forwards or backwards from now.
+type Direction int
 
-const forwards, backwards direction = 1, -1
+// The directions.
+const (
+	Forwards  Direction = 1
+	Backwards Direction = -1
+)
 
 var (
 	errNoMoment = errors.New(`must be a time such as "2027-01-08 10:00", "Thu 10:00" or 2027-01-08T10:00:00Z, or a duration such as 12h or 3d`)
@@ -38,8 +43,8 @@ var (
 	wallClock = regexp.MustCompile(`^(?:([A-Za-z]+),? )?(?:(\d{4}-\d\d-\d\d|\d\d? [A-Za-z]{3} \d{4})[ T])?(\d\d?:\d\d)(:\d\d)? ?([A-Za-z+-]\S*)?$`)
 )
 
-// parseTime reads the value of any flag for a time, and returns it in the zone of now. A text without a zone is in that one.
-func parseTime(text string, now time.Time, to direction) (time.Time, error) {
+// Parse reads the value of any flag for a time, and returns it in the zone of now. A text without a zone is in that one.
+func Parse(text string, now time.Time, to Direction) (time.Time, error) {
 	text = strings.Join(strings.Fields(text), " ")
 	if d, err := cli.ParseDuration(text); err == nil {
 		return now.Add(time.Duration(to) * d), nil
@@ -53,17 +58,17 @@ func parseTime(text string, now time.Time, to direction) (time.Time, error) {
 	return t.In(now.Location()), err
 }
 
-// parseFuture returns a time after now, in whole seconds.
-func parseFuture(text string, now time.Time) (time.Time, error) {
-	t, err := parseTime(text, now, forwards)
+// ParseFuture returns a time after now, in whole seconds.
+func ParseFuture(text string, now time.Time) (time.Time, error) {
+	t, err := Parse(text, now, Forwards)
 	if err == nil && !t.After(now) {
-		err = fmt.Errorf("%s is not in the future; it is now %s", formatMoment(t), formatMoment(now))
+		err = fmt.Errorf("%s is not in the future; it is now %s", Format(t), Format(now))
 	}
 	return t.Truncate(time.Second), err
 }
 
 // parseWallClock reads a time of day after a date, or after a weekday, which means the nearest such day in one direction.
-func parseWallClock(text string, now time.Time, to direction) (time.Time, error) {
+func parseWallClock(text string, now time.Time, to Direction) (time.Time, error) {
 	match := wallClock.FindStringSubmatch(text)
 	if match == nil || match[1]+match[2] == "" {
 		return time.Time{}, errNoMoment

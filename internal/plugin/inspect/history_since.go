@@ -1,10 +1,12 @@
-package maintain
+package inspect
 
 import (
 	"errors"
 	"time"
 
 	"github.com/spf13/cobra"
+
+	"github.com/fettle-dev/fettle/internal/plugin/moment"
 )
 
 // since is the value of --since. The zero value is no limit.
@@ -36,7 +38,7 @@ func (s *since) parse(now time.Time) (time.Time, error) {
 	if day, err := time.Parse(time.DateOnly, s.text); err == nil { // the days of a history are in UTC
 		return day, nil
 	}
-	return parseTime(s.text, now.Local(), backwards)
+	return moment.Parse(s.text, now.Local(), moment.Backwards)
 }
 
 // from returns the start of the period, or zero if there is no limit.

@@ -1,4 +1,4 @@
-package maintain
+package inspect
 
 import (
 	"context"
@@ -14,7 +14,6 @@ import (
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/decide/racks"
-	"github.com/fettle-dev/fettle/internal/plugin/fleet"
 	"github.com/fettle-dev/fettle/internal/plugin/operate"
 	"github.com/fettle-dev/fettle/internal/plugin/session"
 	"github.com/fettle-dev/fettle/internal/plugin/tickets"
@@ -58,7 +57,7 @@ of them to print it. In JSON, it has the key "rack", and rack.nodes has the deta
 			if err := wait.validate(&sel); err != nil {
 				return err
 			}
-			if at := slices.IndexFunc(args, func(arg string) bool { _, is := maintenanceName(arg); return is }); at >= 0 && len(args) > 1 {
+			if at := slices.IndexFunc(args, func(arg string) bool { _, is := operate.MaintenanceName(arg); return is }); at >= 0 && len(args) > 1 {
 				return session.Usagef("%s must be the only argument", args[at])
 			}
 			return wait.print(cmd.Context(), s, func(ctx context.Context) (ticketOutput, error) { return readSelected(ctx, s, &sel) })
@@ -80,7 +79,7 @@ type ticketOutput struct {
 
 func readSelected(ctx context.Context, s *session.Session, sel *selection) (ticketOutput, error) {
 	if len(sel.patterns) == 1 {
-		if name, isMaintenance := maintenanceName(sel.patterns[0]); isMaintenance {
+		if name, isMaintenance := operate.MaintenanceName(sel.patterns[0]); isMaintenance {
 			return readTicketOfMaintenance(ctx, s, name)
 		}
 	}
@@ -105,29 +104,8 @@ func readTicketOfMaintenance(ctx context.Context, s *session.Session, name strin
 	return readTicket(ctx, s, m.Spec.NodeName, name)
 }
 
-// loadFaults reads the faults and the parts of nodes, and possibly of others. Without nodes, it reads all.
-func loadFaults(ctx context.Context, s *session.Session, nodes ...string) (*fleet.Objects, error) {
-	loader, err := s.Loader()
-	if err != nil {
-		return nil, err
-	}
-	only := ""
-	if len(nodes) == 1 {
-		only = nodes[0]
-	}
-	o, err := loader.LoadNamed(ctx, tickets.TicketParts, only)
-	if err != nil {
-		return nil, err
-	}
-	loader.LoadFailures(ctx, o, only)
-	for _, err := range o.Unread {
-		s.Warnf("the answer is incomplete: %s", s.Explain(ctx, err))
-	}
-	return o, nil
-}
-
 func readTicket(ctx context.Context, s *session.Session, node, only string) (ticketOutput, error) {
-	o, err := loadFaults(ctx, s, node)
+	o, err := s.LoadWithFailures(ctx, tickets.TicketParts, node)
 	if err != nil {
 		return ticketOutput{}, err
 	}
@@ -137,7 +115,7 @@ func readTicket(ctx context.Context, s *session.Session, node, only string) (tic
 	ticket := tickets.Of(o, node, only, s.Hints())
 	isListed := only == "" && ticket.ID != ""
 	if isListed && len(o.Nodes) > 0 && racks.Of(&o.Nodes[0]) != "" {
-		all, err := loadFaults(ctx, s)
+		all, err := s.LoadWithFailures(ctx, tickets.TicketParts)
 		if err != nil {
 			return ticketOutput{}, err
 		}
@@ -147,7 +125,7 @@ func readTicket(ctx context.Context, s *session.Session, node, only string) (tic
 }
 
 func readTickets(ctx context.Context, s *session.Session, sel *selection) (ticketOutput, error) {
-	o, err := loadFaults(ctx, s)
+	o, err := s.LoadWithFailures(ctx, tickets.TicketParts)
 	if err != nil {
 		return ticketOutput{}, err
 	}
