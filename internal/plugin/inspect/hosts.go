@@ -131,8 +131,8 @@ func silencedNote(nodes []fleet.Node) string {
 	return fmt.Sprintf(", %d of them with a silenced fault", count)
 }
 
-// maxNodesOfCause is the number of nodes that a cause names, unless the output is wide.
-const maxNodesOfCause = 3
+// maxNodesInRow is the number of nodes that a row names, unless the output is wide.
+const maxNodesInRow = 3
 
 func printCauses(s *session.Session, causes []fleet.Cause, nodes []fleet.Node, now time.Time) {
 	total := len(nodes)
@@ -151,8 +151,8 @@ func printCauses(s *session.Session, causes []fleet.Cause, nodes []fleet.Node, n
 	for _, c := range causes {
 		affected += len(c.Nodes)
 		names := strings.Join(c.Nodes, ",")
-		if len(c.Nodes) > maxNodesOfCause && s.Output != session.Wide {
-			names = fmt.Sprintf("%s and %d more", strings.Join(c.Nodes[:maxNodesOfCause], ","), len(c.Nodes)-maxNodesOfCause)
+		if len(c.Nodes) > maxNodesInRow && s.Output != session.Wide {
+			names = fmt.Sprintf("%s and %d more", strings.Join(c.Nodes[:maxNodesInRow], ","), len(c.Nodes)-maxNodesInRow)
 		}
 		last := c.Repairing
 		if s.Output == session.Wide {

@@ -19,7 +19,7 @@ func showHardware(ctx context.Context, s *session.Session, loader *fleet.Loader,
 }
 
 func printHardware(s *session.Session, c fleet.HardwareComparison) {
-	names := session.MaxNames
+	names := maxNodesInRow
 	if s.Output == session.Wide {
 		names = math.MaxInt
 	}

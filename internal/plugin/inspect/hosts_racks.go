@@ -28,7 +28,7 @@ func printRacks(s *session.Session, list fleet.RackList) {
 		fmt.Fprintf(s.ErrOut, "No node has a rack in the label %s.\nFor another label, set disruption.topologyKey and disruption.wholeRacks in the FleetPolicy.\n", label)
 		return
 	}
-	names := session.MaxNames
+	names := maxNodesInRow
 	if s.Output == session.Wide {
 		names = math.MaxInt
 	}
