@@ -19,6 +19,7 @@ linters:
     - govet
     - ineffassign
     - misspell
+    - modernize
     - nilerr
     - noctx
     - paralleltest

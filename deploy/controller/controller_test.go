@@ -11,7 +11,6 @@ import (
 
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/yaml"
 
 	"github.com/fettle-dev/fettle/test/await"
@@ -170,9 +169,9 @@ func podFile(t *testing.T) string {
 		t.Fatal(err)
 	}
 	return writeObject(t, corev1.Pod{
-		TypeMeta:   metav1.TypeMeta{APIVersion: "v1", Kind: "Pod"},
-		ObjectMeta: metav1.ObjectMeta{Name: "controller"},
-		Spec:       deployment.Spec.Template.Spec,
+		APIVersion: "v1", Kind: "Pod",
+		Name: "controller",
+		Spec: deployment.Spec.Template.Spec,
 	})
 }
 

@@ -85,10 +85,10 @@ func newCluster(t *testing.T) *cluster {
 	// kubectl create rejects a resource that exists only in RBAC.
 	_, err := c.Kubectl(t.Context(), "patch", "clusterrole", "noderecords", "--type=json", `--patch=[{"op":"replace","path":"/rules/0/resources","value":["noderecords"]}]`)
 	must.NoError(t, err)
-	c.node, err = c.clients[master].CoreV1().Nodes().Create(t.Context(), &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "n1", Annotations: map[string]string{
+	c.node, err = c.clients[master].CoreV1().Nodes().Create(t.Context(), &corev1.Node{Name: "n1", Annotations: map[string]string{
 		"example.com/note": "n", taints.RecordAnnotation: `[{"key":"r.example.com/x","effect":"NoSchedule","rules":["` + ruleUID + `"]}]`,
 		taints.EvaluatedByAnnotation: `["` + ruleUID + `"]`, marker: "{}",
-	}}}, metav1.CreateOptions{})
+	}}, metav1.CreateOptions{})
 	must.NoError(t, err)
 	await.That(t, "the policy is enforced", func() bool { return c.patch(t, kubelet, annotate(taints.RecordAnnotation, claim)) != nil })
 	await.That(t, "the RBAC permissions are active", func() bool { return c.patch(t, recorder, annotate(taints.RecordAnnotation, claim)) == nil })
@@ -158,7 +158,7 @@ func TestForeignLeases(t *testing.T) {
 	must.NoError(t, err)
 	tenants, editors := clients.CoordinationV1().Leases("default"), c.clients[editor].CoordinationV1().Leases("default")
 	create := func(name string) error {
-		_, err := tenants.Create(t.Context(), &coordinationv1.Lease{ObjectMeta: metav1.ObjectMeta{Name: name}}, metav1.CreateOptions{DryRun: []string{metav1.DryRunAll}})
+		_, err := tenants.Create(t.Context(), &coordinationv1.Lease{Name: name}, metav1.CreateOptions{DryRun: []string{metav1.DryRunAll}})
 		return err
 	}
 	byPolicy := func(err error) bool {
@@ -167,7 +167,7 @@ func TestForeignLeases(t *testing.T) {
 	await.That(t, "the tenant can create other Leases", func() bool { return create("own") == nil })
 	for _, name := range []string{readinessLease, takeover.LeaseName} {
 		await.That(t, "the tenant cannot create "+name, func() bool { return byPolicy(create(name)) })
-		lease, err := editors.Create(t.Context(), &coordinationv1.Lease{ObjectMeta: metav1.ObjectMeta{Name: name}}, metav1.CreateOptions{})
+		lease, err := editors.Create(t.Context(), &coordinationv1.Lease{Name: name}, metav1.CreateOptions{})
 		must.NoError(t, err)
 		lease.Spec.HolderIdentity = new("pod-1")
 		if _, err := tenants.Update(t.Context(), lease, metav1.UpdateOptions{}); !byPolicy(err) {
@@ -292,7 +292,7 @@ func testNodeCreation(t *testing.T, c *cluster) {
 		{"a passed rule and one of the node's taints", map[string]string{marker: "{}", taints.RecordAnnotation: "[" + first + "]"}, false},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
-			node := &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "n1", Annotations: tc.annotations}, Spec: corev1.NodeSpec{Taints: initialTaints}}
+			node := &corev1.Node{Name: "n1", Annotations: tc.annotations, Spec: corev1.NodeSpec{Taints: initialTaints}}
 			_, err := c.create(t, kubelet, node)
 			if tc.allowed && !apierrors.IsAlreadyExists(err) {
 				t.Errorf("got %v, want AlreadyExists", err)
@@ -328,7 +328,7 @@ func testNewNodes(t *testing.T, c *cluster) {
 	clients, err := kubernetes.NewForConfig(config)
 	must.NoError(t, err)
 	c.clients["system:node:n3"] = clients
-	requested := &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "n3", Labels: map[string]string{"pool": "workers"}}}
+	requested := &corev1.Node{Name: "n3", Labels: map[string]string{"pool": "workers"}}
 	var created *corev1.Node
 	await.That(t, "a new node gets the taints of both rules", func() bool {
 		var err error
@@ -340,8 +340,8 @@ func testNewNodes(t *testing.T, c *cluster) {
 	for _, taint := range created.Spec.Taints {
 		if strings.HasPrefix(taint.Key, "r.example.com/") {
 			rule, err := taints.Compile(&readinessv1alpha1.NodeReadinessRule{
-				ObjectMeta: metav1.ObjectMeta{Name: taint.Key, UID: taints.ReadRecord(created)[taints.ID{Key: taint.Key, Effect: taint.Effect}][0]},
-				Spec:       readinessv1alpha1.NodeReadinessRuleSpec{TaintNewNodes: true, Taint: readinessv1alpha1.TaintSpec{Key: taint.Key, Effect: taint.Effect}},
+				Name: taint.Key, UID: taints.ReadRecord(created)[taints.ID{Key: taint.Key, Effect: taint.Effect}][0],
+				Spec: readinessv1alpha1.NodeReadinessRuleSpec{TaintNewNodes: true, Taint: readinessv1alpha1.TaintSpec{Key: taint.Key, Effect: taint.Effect}},
 			})
 			must.NoError(t, err)
 			rules = append(rules, rule)

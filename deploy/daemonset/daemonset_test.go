@@ -123,10 +123,7 @@ func testRBAC(t *testing.T, c *controlplane.ControlPlane) {
 		{"create serviceaccounts/nodeagent/token kube-system", false},
 	} {
 		words := strings.Fields(tc.what)
-		resource, subresource := words[1], ""
-		if i := strings.LastIndex(resource, "/"); i >= 0 {
-			resource, subresource = resource[:i], resource[i+1:]
-		}
+		resource, subresource, _ := strings.CutLast(words[1], "/")
 		args := []string{"auth", "can-i", words[0], resource, "--subresource=" + subresource, "--as=system:serviceaccount:fettle-system:nodeagent"}
 		if len(words) > 2 {
 			args = append(args, "--namespace="+words[2])

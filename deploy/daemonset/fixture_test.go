@@ -88,9 +88,8 @@ func newFixture(t *testing.T) *fixture {
 // makeNode creates a Node with most fields set.
 func (f *fixture) makeNode(t *testing.T, name string) *corev1.Node {
 	t.Helper()
-	_, err := f.admin.CoreV1().Nodes().Create(t.Context(), &corev1.Node{ObjectMeta: metav1.ObjectMeta{
-		Name: name, Labels: map[string]string{"zone": "z"}, Annotations: map[string]string{"note": "n"}, Finalizers: []string{"example.com/keep"},
-	}}, metav1.CreateOptions{})
+	_, err := f.admin.CoreV1().Nodes().Create(t.Context(), &corev1.Node{
+		Name: name, Labels: map[string]string{"zone": "z"}, Annotations: map[string]string{"note": "n"}, Finalizers: []string{"example.com/keep"}}, metav1.CreateOptions{})
 	must.NoError(t, err)
 	at := metav1.Now()
 	status := corev1.NodeStatus{
@@ -114,7 +113,7 @@ func (f *fixture) makeNode(t *testing.T, name string) *corev1.Node {
 func (f *fixture) makePod(t *testing.T, node string) *authenticationv1.BoundObjectReference {
 	t.Helper()
 	pod, err := f.admin.CoreV1().Pods("fettle-system").Create(t.Context(), &corev1.Pod{
-		ObjectMeta: metav1.ObjectMeta{Name: "nodeagent-" + node},
+		Name: "nodeagent-" + node,
 		Spec: corev1.PodSpec{
 			NodeName: node, ServiceAccountName: "nodeagent", Tolerations: []corev1.Toleration{{Operator: corev1.TolerationOpExists}},
 			Containers: []corev1.Container{{Name: "nodeagent", Image: "none"}},

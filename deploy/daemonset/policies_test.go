@@ -305,7 +305,7 @@ func testLeases(t *testing.T, f *fixture) {
 	leasesOf := f.admin.CoordinationV1().Leases("fettle-node-lease")
 	versions := map[string]string{}
 	for _, name := range []string{"a", "b"} {
-		lease, err := leasesOf.Create(t.Context(), &coordinationv1.Lease{ObjectMeta: metav1.ObjectMeta{Name: name}}, metav1.CreateOptions{})
+		lease, err := leasesOf.Create(t.Context(), &coordinationv1.Lease{Name: name}, metav1.CreateOptions{})
 		must.NoError(t, err)
 		versions[name] = lease.ResourceVersion
 	}
@@ -379,14 +379,14 @@ func (f *fixture) grantPatchOfLeases(t *testing.T) {
 	const name, namespace = "wider", "fettle-node-lease"
 	rbac := f.admin.RbacV1()
 	_, err := rbac.Roles(namespace).Create(t.Context(), &rbacv1.Role{
-		ObjectMeta: metav1.ObjectMeta{Name: name},
-		Rules:      []rbacv1.PolicyRule{{APIGroups: []string{"coordination.k8s.io"}, Resources: []string{"leases"}, Verbs: []string{"patch"}}},
+		Name:  name,
+		Rules: []rbacv1.PolicyRule{{APIGroups: []string{"coordination.k8s.io"}, Resources: []string{"leases"}, Verbs: []string{"patch"}}},
 	}, metav1.CreateOptions{})
 	must.NoError(t, err)
 	_, err = rbac.RoleBindings(namespace).Create(t.Context(), &rbacv1.RoleBinding{
-		ObjectMeta: metav1.ObjectMeta{Name: name},
-		RoleRef:    rbacv1.RoleRef{APIGroup: rbacv1.GroupName, Kind: "Role", Name: name},
-		Subjects:   []rbacv1.Subject{{Kind: rbacv1.ServiceAccountKind, Namespace: "fettle-system", Name: "nodeagent"}},
+		Name:     name,
+		RoleRef:  rbacv1.RoleRef{APIGroup: rbacv1.GroupName, Kind: "Role", Name: name},
+		Subjects: []rbacv1.Subject{{Kind: rbacv1.ServiceAccountKind, Namespace: "fettle-system", Name: "nodeagent"}},
 	}, metav1.CreateOptions{})
 	must.NoError(t, err)
 	await.Within(2*time.Minute).For(t, "the expected response", func(context.Context) error { // the API server reads RBAC rules from a cache

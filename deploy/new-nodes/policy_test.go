@@ -132,7 +132,7 @@ func TestPageExample(t *testing.T) {
 	}
 	cluster.awaitRules(t)
 	for label, wantTaint := range map[string]bool{"node-role.kubernetes.io/worker": true, "node-role.kubernetes.io/control-plane": false} {
-		n := &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "n", Labels: map[string]string{label: ""}}}
+		n := &corev1.Node{Name: "n", Labels: map[string]string{label: ""}}
 		if err := cluster.Create(t.Context(), n, client.DryRunAll); err != nil {
 			t.Fatal(err)
 		}
@@ -169,7 +169,7 @@ func newCluster(t *testing.T) cluster {
 func (c cluster) awaitRules(t *testing.T) {
 	t.Helper()
 	last := &rule{
-		ObjectMeta: metav1.ObjectMeta{Name: "last"},
+		Name: "last",
 		Spec: readinessv1alpha1.NodeReadinessRuleSpec{
 			NodeSelector:    readinessv1alpha1.NodeSelector{MatchLabels: map[string]readinessv1alpha1.LabelValue{"last": "yes"}},
 			Conditions:      []readinessv1alpha1.ConditionRequirement{{Type: "X", RequiredStatus: "True"}},
@@ -182,7 +182,7 @@ func (c cluster) awaitRules(t *testing.T) {
 		t.Fatal(err)
 	}
 	await.That(t, "admission applies the last rule", func() bool {
-		probe := &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "probe", Labels: map[string]string{"last": "yes"}}}
+		probe := &corev1.Node{Name: "probe", Labels: map[string]string{"last": "yes"}}
 		if err := c.Create(t.Context(), probe, client.DryRunAll); err != nil {
 			t.Fatal(err)
 		}

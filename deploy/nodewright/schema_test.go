@@ -23,7 +23,7 @@ type (
 
 func valid() *object {
 	return &object{
-		ObjectMeta: metav1.ObjectMeta{GenerateName: "nw-"},
+		GenerateName: "nw-",
 		Spec: v1alpha1.NodeWrightSpec{Packages: map[string]pkg{
 			"tuning": {Version: "1.2.3", Image: "localhost:5000/org/tuning", ConfigMap: map[string]string{"tuning.conf": "x"}},
 			"driver": {Version: "2.0.0", Image: "ghcr.io/org/driver", DependsOn: map[string]v1alpha1.PackageVersion{"tuning": "1.2.3"}},
@@ -172,7 +172,7 @@ func testNodeWrights(t *testing.T, c client.Client) {
 		})
 	}
 	t.Run("unset fields get their defaults", func(t *testing.T) {
-		nw := &object{ObjectMeta: metav1.ObjectMeta{Name: "defaults"}, Spec: v1alpha1.NodeWrightSpec{DrainConfig: &v1alpha1.DrainConfig{}}}
+		nw := &object{Name: "defaults", Spec: v1alpha1.NodeWrightSpec{DrainConfig: &v1alpha1.DrainConfig{}}}
 		if err := c.Create(t.Context(), nw, client.DryRunAll); err != nil {
 			t.Fatal(err)
 		}
@@ -249,7 +249,7 @@ func testPolicies(t *testing.T, c client.Client) {
 			t.Fatal(err)
 		}
 		got := *p.Spec.Default.Strategy.Exponential
-		want := v1alpha1.ExponentialStrategy{BatchLimits: v1alpha1.BatchLimits{InitialBatch: 1, BatchThreshold: 100, SafetyLimit: 50}, GrowthFactor: 2}
+		want := v1alpha1.ExponentialStrategy{InitialBatch: 1, BatchThreshold: 100, SafetyLimit: 50, GrowthFactor: 2}
 		if got != want || p.Spec.ResetBatchStateOnCompletion == nil || !*p.Spec.ResetBatchStateOnCompletion {
 			t.Errorf("%+v", p.Spec)
 		}
@@ -257,7 +257,7 @@ func testPolicies(t *testing.T, c client.Client) {
 }
 
 func validPolicy() *policy {
-	p := &policy{ObjectMeta: metav1.ObjectMeta{GenerateName: "p-"}}
+	p := &policy{GenerateName: "p-"}
 	defaultBudget(new(int32(10)), nil)(p)
 	strategy(fixed(v1alpha1.BatchLimits{}))(p)
 	return p

@@ -60,7 +60,7 @@ func TestRulesKeepTheirPositions(t *testing.T) {
 func repairOf(policy *fettlev1alpha1.RepairPolicy, check fettlev1alpha1.HostCheck, age time.Duration) string {
 	now := time.Now()
 	check.Since = metav1.NewTime(now.Add(-age))
-	node := &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "gpu-1", Labels: map[string]string{corev1.LabelOSStable: "linux"}}}
+	node := &corev1.Node{Name: "gpu-1", Labels: map[string]string{corev1.LabelOSStable: "linux"}}
 	health := faults.Health{Node: node, Reporting: true, Checks: []fettlev1alpha1.HostCheck{check}}
 	repairs := repair.Evaluate(policy, repair.Fleet{Now: now, Nodes: []repair.Node{{Health: health}}}).Repairs
 	if len(repairs) == 0 {

@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"log/slog"
 	"os"
+	"uuid"
 
-	"github.com/google/uuid"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
@@ -121,7 +121,7 @@ func identify(o Options, host *hostfs.Root) (fettlev1alpha1.HostAgent, error) {
 	}
 	return fettlev1alpha1.HostAgent{
 		Version:    o.Version,
-		ID:         o.NodeName + "_" + uuid.NewString(),
+		ID:         o.NodeName + "_" + uuid.New().String(),
 		Mode:       mode,
 		BootID:     bootID,
 		StartedAt:  metav1.Now(),

@@ -18,11 +18,11 @@ import (
 
 // emitNetworkTransition reports that the check "net" changed to the given reason. An empty reason means that it passes.
 func emitNetworkTransition(p *testAgent, reason string) {
-	after := health.CheckState{Name: "net", Result: health.Result{Verdict: health.OK, Reason: health.ReasonOK}}
+	after := health.CheckState{Name: "net", Verdict: health.OK, Reason: health.ReasonOK}
 	if reason != "" {
 		after.Result = health.Result{Verdict: health.Fatal, Reason: reason, Message: "no CNI configuration"}
 	}
-	p.emitTransition(health.CheckState{Name: "net", Result: health.Result{Verdict: health.Unknown, Reason: health.ReasonPending}}, after, "fettle.dev/NetworkReady")
+	p.emitTransition(health.CheckState{Name: "net", Verdict: health.Unknown, Reason: health.ReasonPending}, after, "fettle.dev/NetworkReady")
 }
 
 // events returns the events that agents emitted for a Node.
@@ -96,7 +96,7 @@ func emitsLifecycleEvents(t *testing.T, r *fixture, node string) {
 	r.createHost(t, node, created.UID)
 	await.That(t, "the start events are emitted", func() bool { return len(r.eventsAbout(t, "Host", node)) == 2 })
 	p.emitReconfigured(reload.Status{Generation: 2, Path: "/etc/fettle/nodeagent.yaml", Hash: "0123456789ab"})
-	p.emitLatchLost(health.LostLatch{Check: "disk", Condition: "fettle.dev/StorageReady", Latch: health.Latch{Reason: "ReadOnly", Message: "/ is read-only"}})
+	p.emitLatchLost(health.LostLatch{Check: "disk", Condition: "fettle.dev/StorageReady", Reason: "ReadOnly", Message: "/ is read-only"})
 	await.That(t, "all events are emitted", func() bool { return len(r.eventsAbout(t, "Host", node)) == 4 })
 	described, err := r.Kubectl(t.Context(), "describe", "host", node)
 	if err != nil {

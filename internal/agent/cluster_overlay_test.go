@@ -53,7 +53,7 @@ func onLabelledNode(t *testing.T, name string, scenario func(*labelledNode)) {
 			n := &labelledNode{Cluster: c, t: t, keys: []string{featureLabel, "pool"}, requests: map[string]int{}}
 			c.AgentConn.SetFaults(memapi.Faults{Intercept: n.intercept})
 			c.ControllerConn.SetFaults(memapi.Faults{Intercept: n.intercept})
-			must.NoError(t, c.Create(t.Context(), &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "a", Labels: map[string]string{"pool": "batch"}}}))
+			must.NoError(t, c.Create(t.Context(), &corev1.Node{Name: "a", Labels: map[string]string{"pool": "batch"}}))
 			n.leader = c.StartController()
 			n.startAgent()
 			n.expect("!" + featureLabel + " pool=batch")
@@ -109,7 +109,7 @@ func (n *labelledNode) startAgent() {
 // label sets a label to a value in JSON, and lets a second pass.
 func (n *labelledNode) label(key, value string) {
 	patch := client.RawPatch(types.MergePatchType, []byte(`{"metadata":{"labels":{"`+key+`":`+value+`}}}`))
-	must.NoError(n.t, n.Patch(n.t.Context(), &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "a"}}, patch))
+	must.NoError(n.t, n.Patch(n.t.Context(), &corev1.Node{Name: "a"}, patch))
 	time.Sleep(time.Second)
 }
 

@@ -38,7 +38,7 @@ func partialReport(decided []string, pending ...string) health.Report {
 	}
 	for _, p := range pending {
 		r.Pending = append(r.Pending, fettlev1alpha1.ConditionPrefix+p)
-		r.Checks = append(r.Checks, health.CheckState{Name: p, Result: health.Result{Verdict: health.Unknown, Reason: health.ReasonPending}, Since: reportTime})
+		r.Checks = append(r.Checks, health.CheckState{Name: p, Verdict: health.Unknown, Reason: health.ReasonPending, Since: reportTime})
 		r.Counts.Unknown++
 	}
 	return r
@@ -189,7 +189,7 @@ func rateLimitsMessageUpdates(t *testing.T, r *fixture, node string) {
 	noisy := func(i int) health.Report {
 		all := partialReport([]string{"Healthy=False/Broken", "NetworkReady=False/Broken"})
 		all.Conditions[1].Message = fmt.Sprintf("%d packets lost", i)
-		all.Checks = []health.CheckState{{Name: "net", Result: health.Result{Verdict: health.Fatal, Reason: "Broken", Message: all.Conditions[1].Message}, Since: reportTime}}
+		all.Checks = []health.CheckState{{Name: "net", Verdict: health.Fatal, Reason: "Broken", Message: all.Conditions[1].Message, Since: reportTime}}
 		return all
 	}
 	p.setReport(noisy(0))
@@ -231,7 +231,7 @@ func (r *fixture) setCondition(t *testing.T, node, name, status string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := r.admin.Status().Patch(t.Context(), &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: node}}, client.RawPatch(types.StrategicMergePatchType, patch)); err != nil {
+	if err := r.admin.Status().Patch(t.Context(), &corev1.Node{Name: node}, client.RawPatch(types.StrategicMergePatchType, patch)); err != nil {
 		t.Fatal(err)
 	}
 }

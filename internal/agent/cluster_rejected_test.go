@@ -103,7 +103,7 @@ func (r *fixture) grantSeparateRBAC(t *testing.T, node string) (kubeconfig strin
 		rbacv1.PolicyRule{APIGroups: []string{""}, Resources: []string{"nodes/status"}, Verbs: []string{"patch"}},
 		rbacv1.PolicyRule{APIGroups: []string{"fettle.dev"}, Resources: []string{"hosts/status"}, Verbs: []string{"patch"}})
 	leases := &rbacv1.RoleBinding{
-		ObjectMeta: metav1.ObjectMeta{Namespace: fettlev1alpha1.LeaseNamespace, Name: user}, Subjects: subjects,
+		Namespace: fettlev1alpha1.LeaseNamespace, Name: user, Subjects: subjects,
 		RoleRef: rbacv1.RoleRef{APIGroup: rbacv1.GroupName, Kind: "Role", Name: "nodeagent"},
 	}
 	create := func(o client.Object) {

@@ -12,7 +12,6 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
@@ -213,7 +212,7 @@ func followsRecreatedNode(t *testing.T, r *fixture, node string) {
 func ignoresForeignHost(t *testing.T, r *fixture, node string) {
 	created := r.createNode(t, node)
 	// Omit the owner reference: one to a missing Node would get the Host garbage-collected.
-	foreign := &fettlev1alpha1.Host{ObjectMeta: metav1.ObjectMeta{Name: node}, Spec: fettlev1alpha1.HostSpec{NodeUID: "of-another-node"}}
+	foreign := &fettlev1alpha1.Host{Name: node, Spec: fettlev1alpha1.HostSpec{NodeUID: "of-another-node"}}
 	if err := r.admin.Create(t.Context(), foreign); err != nil {
 		t.Fatal(err)
 	}

@@ -126,7 +126,7 @@ func writeFault(w http.ResponseWriter, f fault) {
 	w.Header().Set("Content-Type", "application/json")
 	w.WriteHeader(f.status)
 	_ = json.NewEncoder(w).Encode(metav1.Status{
-		TypeMeta: metav1.TypeMeta{APIVersion: "v1", Kind: "Status"}, Status: metav1.StatusFailure,
+		APIVersion: "v1", Kind: "Status", Status: metav1.StatusFailure,
 		Reason: metav1.StatusReasonForbidden, Code: int32(f.status), Message: "injected by the test",
 	})
 }

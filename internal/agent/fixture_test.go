@@ -85,7 +85,7 @@ func (r *fixture) runParallel(t *testing.T, tests map[string]func(*testing.T, *f
 // createNode creates a Node that is Ready and has a condition from another reporter.
 func (r *fixture) createNode(t *testing.T, name string) *corev1.Node {
 	t.Helper()
-	node := &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: name}}
+	node := &corev1.Node{Name: name}
 	if err := r.admin.Create(t.Context(), node); err != nil {
 		t.Fatal(err)
 	}
@@ -103,8 +103,8 @@ func (r *fixture) createNode(t *testing.T, name string) *corev1.Node {
 func (r *fixture) createHost(t *testing.T, name string, nodeUID types.UID) *fettlev1alpha1.Host {
 	t.Helper()
 	host := &fettlev1alpha1.Host{
-		ObjectMeta: metav1.ObjectMeta{Name: name, OwnerReferences: []metav1.OwnerReference{{APIVersion: "v1", Kind: "Node", Name: name, UID: nodeUID}}},
-		Spec:       fettlev1alpha1.HostSpec{NodeUID: nodeUID},
+		Name: name, OwnerReferences: []metav1.OwnerReference{{APIVersion: "v1", Kind: "Node", Name: name, UID: nodeUID}},
+		Spec: fettlev1alpha1.HostSpec{NodeUID: nodeUID},
 	}
 	if err := r.admin.Create(t.Context(), host); err != nil {
 		t.Fatal(err)
@@ -170,7 +170,7 @@ func (r *fixture) markSilent(t *testing.T, name string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	node := &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: name}}
+	node := &corev1.Node{Name: name}
 	if err := r.admin.Status().Patch(t.Context(), node, client.RawPatch(types.StrategicMergePatchType, patch)); err != nil {
 		t.Fatal(err)
 	}

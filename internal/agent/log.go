@@ -101,11 +101,12 @@ func (s inlineAttrsHandler) Handle(ctx context.Context, r slog.Record) error {
 }
 
 func (s inlineAttrsHandler) WithAttrs(attrs []slog.Attr) slog.Handler {
-	text := s.attrs
+	var text strings.Builder
+	text.WriteString(s.attrs)
 	for _, a := range attrs {
-		text += formatAttr(a)
+		text.WriteString(formatAttr(a))
 	}
-	return inlineAttrsHandler{Handler: s.Handler.WithAttrs(attrs), attrs: text}
+	return inlineAttrsHandler{Handler: s.Handler.WithAttrs(attrs), attrs: text.String()}
 }
 
 func (s inlineAttrsHandler) WithGroup(name string) slog.Handler {

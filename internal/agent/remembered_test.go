@@ -6,7 +6,6 @@ import (
 	"slices"
 	"testing"
 
-	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/agent/statedir"
 	"github.com/fettle-dev/fettle/internal/health"
 	"github.com/fettle-dev/fettle/internal/probes"
@@ -17,8 +16,8 @@ import (
 func TestFaultOfAGPUOutlivesItsMainboard(t *testing.T) {
 	log := slog.New(slog.DiscardHandler)
 	saved := health.Snapshot{Faults: []health.Fault{
-		{HostFault: fettlev1alpha1.HostFault{Reason: "XidFatal", Serial: "1", Remembered: true}},
-		{HostFault: fettlev1alpha1.HostFault{Reason: "HardwareError", Remembered: true}},
+		{Reason: "XidFatal", Serial: "1", Remembered: true},
+		{Reason: "HardwareError", Remembered: true},
 	}}
 	for now, want := range map[statedir.Owner]int{{MachineID: "os", Hardware: "board"}: 2, {MachineID: "os", Hardware: "new board"}: 1, {MachineID: "clone", Hardware: "new board"}: 0} {
 		dir := t.TempDir()

@@ -43,8 +43,8 @@ func OverriddenFlags(flags *pflag.FlagSet, args []string) (warnings []string) {
 
 // ExplainFlagError replaces the error for an invalid duration with one that shows valid examples.
 func ExplainFlagError(err error) error {
-	var invalid *pflag.InvalidValueError
-	if !errors.As(err, &invalid) || invalid.GetFlag().Value.Type() != "duration" {
+	invalid, ok := errors.AsType[*pflag.InvalidValueError](err)
+	if !ok || invalid.GetFlag().Value.Type() != "duration" {
 		return err
 	}
 	return fmt.Errorf("flag --%s: %q is not a duration; use a number with a unit, such as 30s, 10m, 24h or 3d", invalid.GetFlag().Name, invalid.GetValue())

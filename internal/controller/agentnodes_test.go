@@ -16,8 +16,8 @@ func TestAgentNodes(t *testing.T) {
 	store := toolscache.NewStore(toolscache.MetaNamespaceKeyFunc)
 	healthy := []corev1.NodeCondition{{Type: fettlev1alpha1.ConditionHealthy, Status: corev1.ConditionTrue}}
 	for _, node := range []*corev1.Node{
-		{ObjectMeta: metav1.ObjectMeta{Name: "healthy"}, Status: corev1.NodeStatus{Conditions: healthy}},
-		{ObjectMeta: metav1.ObjectMeta{Name: "cordoned"}, Spec: corev1.NodeSpec{Unschedulable: true}},
+		{Name: "healthy", Status: corev1.NodeStatus{Conditions: healthy}},
+		{Name: "cordoned", Spec: corev1.NodeSpec{Unschedulable: true}},
 	} {
 		if err := store.Add(node); err != nil {
 			t.Fatal(err)
@@ -46,7 +46,7 @@ func TestAgentNodes(t *testing.T) {
 func TestHoldSetsASilentNodeAsideOnlyFromItsDate(t *testing.T) {
 	store := toolscache.NewStore(toolscache.MetaNamespaceKeyFunc)
 	down := corev1.NodeStatus{Conditions: []corev1.NodeCondition{{Type: corev1.NodeReady, Status: corev1.ConditionUnknown}}}
-	if err := store.Add(&corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "a"}, Status: down}); err != nil {
+	if err := store.Add(&corev1.Node{Name: "a", Status: down}); err != nil {
 		t.Fatal(err)
 	}
 	for startsIn, want := range map[time.Duration]bool{time.Hour: false, -time.Hour: true} {

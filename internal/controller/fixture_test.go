@@ -161,8 +161,8 @@ func (f *fixture) controllerConfig(t testing.TB) *rest.Config {
 func (f *fixture) addNode(t testing.TB, name, pool string, taints ...corev1.Taint) *corev1.Node {
 	t.Helper()
 	n := &corev1.Node{
-		ObjectMeta: metav1.ObjectMeta{Name: name, Labels: map[string]string{"pool": pool, "kubernetes.io/hostname": name}},
-		Spec:       corev1.NodeSpec{Taints: taints},
+		Name: name, Labels: map[string]string{"pool": pool, "kubernetes.io/hostname": name},
+		Spec: corev1.NodeSpec{Taints: taints},
 	}
 	if err := f.Create(t.Context(), n); err != nil {
 		t.Fatal(err)
@@ -189,7 +189,7 @@ func (f *fixture) patch(t testing.TB, n *corev1.Node, patch string, subresource 
 // setNodeCondition sets a condition of a node.
 func (f *fixture) setNodeCondition(t testing.TB, node, conditionType string, status corev1.ConditionStatus) {
 	t.Helper()
-	n := &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: node}}
+	n := &corev1.Node{Name: node}
 	f.patch(t, n, fmt.Sprintf(`{"status":{"conditions":[{"type":%q,"status":%q,"reason":"Test","message":"test"}]}}`, conditionType, status), "status")
 }
 
@@ -215,7 +215,7 @@ func (f *fixture) getRule(t testing.TB, name string) *readinessv1alpha1.NodeRead
 func (f *fixture) createRule(t testing.TB, name, pool string, changes ...func(*readinessv1alpha1.NodeReadinessRule)) *readinessv1alpha1.NodeReadinessRule {
 	t.Helper()
 	r := &readinessv1alpha1.NodeReadinessRule{
-		ObjectMeta: metav1.ObjectMeta{Name: name},
+		Name: name,
 		Spec: readinessv1alpha1.NodeReadinessRuleSpec{
 			NodeSelector:    readinessv1alpha1.NodeSelector{MatchLabels: map[string]readinessv1alpha1.LabelValue{"pool": readinessv1alpha1.LabelValue(pool)}},
 			Conditions:      []readinessv1alpha1.ConditionRequirement{{Type: "example.com/Network", RequiredStatus: "True"}},

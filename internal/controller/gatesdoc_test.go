@@ -7,7 +7,6 @@ import (
 	"testing"
 
 	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/client-go/kubernetes"
 	"sigs.k8s.io/yaml"
 )
@@ -77,7 +76,7 @@ func testDocumentedObjects(t *testing.T, w *fixture, clients kubernetes.Interfac
 // createLabelledNode creates a node with the given labels.
 func (f *fixture) createLabelledNode(t *testing.T, name string, labels map[string]string) *corev1.Node {
 	t.Helper()
-	n := &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: name, Labels: labels}}
+	n := &corev1.Node{Name: name, Labels: labels}
 	if err := f.Create(t.Context(), n); err != nil {
 		t.Fatal(err)
 	}

@@ -28,7 +28,7 @@ type nodeSource struct {
 }
 
 func (s *nodeSource) next() *corev1.Node {
-	node := &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: strconv.Itoa(s.served % s.nodes), ResourceVersion: "1"}}
+	node := &corev1.Node{Name: strconv.Itoa(s.served % s.nodes), ResourceVersion: "1"}
 	node.Spec.Unschedulable = s.served == s.nodes
 	node.Status.Images = make([]corev1.ContainerImage, 1)
 	s.served++
@@ -39,7 +39,7 @@ func (s *nodeSource) list(_ context.Context, o metav1.ListOptions) (runtime.Obje
 	if o.ResourceVersion != "" || o.Limit != paging.Size {
 		return nil, errors.New("the list is not paged")
 	}
-	page := &corev1.NodeList{ListMeta: metav1.ListMeta{ResourceVersion: "1"}}
+	page := &corev1.NodeList{ResourceVersion: "1"}
 	for range o.Limit {
 		page.Items = append(page.Items, *s.next())
 	}

@@ -122,7 +122,7 @@ func TestLiveness(t *testing.T) {
 			}
 		}
 		w.waitForFleetVerdict(t, breaker.Normal, breaker.ReasonAgentsHeard)
-		if err := w.Delete(t.Context(), &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: fettlev1alpha1.LeaseNamespace}}); err != nil {
+		if err := w.Delete(t.Context(), &corev1.Namespace{Name: fettlev1alpha1.LeaseNamespace}); err != nil {
 			t.Fatal(err)
 		}
 		// The RBAC objects in the namespace may be deleted first. A busy host can also make the controller Blind, with another reason.
@@ -200,8 +200,8 @@ func (f *fixture) getPolicy(t testing.TB) *fettlev1alpha1.FleetPolicy {
 func (f *fixture) createPolicy(t testing.TB) {
 	t.Helper()
 	if err := f.Create(t.Context(), &fettlev1alpha1.FleetPolicy{
-		ObjectMeta: metav1.ObjectMeta{Name: fettlev1alpha1.FleetPolicyName},
-		Spec:       fettlev1alpha1.FleetPolicySpec{Silence: &fettlev1alpha1.SilencePolicy{Cooldown: &metav1.Duration{Duration: 3 * time.Second}}},
+		Name: fettlev1alpha1.FleetPolicyName,
+		Spec: fettlev1alpha1.FleetPolicySpec{Silence: &fettlev1alpha1.SilencePolicy{Cooldown: &metav1.Duration{Duration: 3 * time.Second}}},
 	}); err != nil {
 		t.Fatal(err)
 	}

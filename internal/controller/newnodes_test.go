@@ -10,7 +10,6 @@ import (
 	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/apimachinery/pkg/util/resourceversion"
 	"k8s.io/client-go/tools/clientcmd"
@@ -125,7 +124,7 @@ func TestNewNodesByWebhook(t *testing.T) {
 	first.Kill() // the other replica maintains the certificates once it leads
 
 	t.Run("a deleted Secret and a removed CA bundle are restored", func(t *testing.T) {
-		secret := &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: Namespace, Name: webhook.Secret}}
+		secret := &corev1.Secret{Namespace: Namespace, Name: webhook.Secret}
 		if err := w.Delete(t.Context(), secret); err != nil {
 			t.Fatal(err)
 		}
@@ -225,7 +224,7 @@ func (f *fixture) routeWebhook(t *testing.T) string {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { p.Release() })
-	service := &corev1.Service{ObjectMeta: metav1.ObjectMeta{Namespace: Namespace, Name: webhook.Service}}
+	service := &corev1.Service{Namespace: Namespace, Name: webhook.Service}
 	external := `{"spec":{"type":"ExternalName","externalName":"localhost","clusterIP":null,"clusterIPs":null}}`
 	if err := f.Patch(t.Context(), service, client.RawPatch(types.MergePatchType, []byte(external))); err != nil {
 		t.Fatal(err)
@@ -236,7 +235,7 @@ func (f *fixture) routeWebhook(t *testing.T) string {
 
 func (f *fixture) patchWebhook(t *testing.T, patch string) {
 	t.Helper()
-	configuration := &admissionregistrationv1.MutatingWebhookConfiguration{ObjectMeta: metav1.ObjectMeta{Name: webhook.Configuration}}
+	configuration := &admissionregistrationv1.MutatingWebhookConfiguration{Name: webhook.Configuration}
 	if err := f.Patch(t.Context(), configuration, client.RawPatch(types.JSONPatchType, []byte(patch))); err != nil {
 		t.Fatal(err)
 	}
@@ -398,7 +397,7 @@ func (f *fixture) registerNode(t testing.TB, name, pool string, with ...any) *co
 	if err != nil {
 		t.Fatal(err)
 	}
-	n := &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: name, Labels: map[string]string{"pool": pool, "kubernetes.io/hostname": name}}}
+	n := &corev1.Node{Name: name, Labels: map[string]string{"pool": pool, "kubernetes.io/hostname": name}}
 	var options []client.CreateOption
 	for _, a := range with {
 		switch a := a.(type) {
@@ -427,7 +426,7 @@ func (f *fixture) waitForNewNodeTaint(t testing.TB, pool string) {
 func (f *fixture) createPendingPod(t testing.TB, name, pool string) {
 	t.Helper()
 	pod := &corev1.Pod{
-		ObjectMeta: metav1.ObjectMeta{Name: name, Namespace: "default"},
+		Name: name, Namespace: "default",
 		Spec: corev1.PodSpec{
 			NodeSelector: map[string]string{"pool": pool},
 			Containers:   []corev1.Container{{Name: "c", Image: "none"}},

@@ -17,11 +17,9 @@ import (
 	"github.com/fettle-dev/fettle/internal/controller/nodewrights/takeover"
 	"github.com/fettle-dev/fettle/internal/controller/skyhook"
 	"github.com/fettle-dev/fettle/internal/controller/work"
-	"github.com/fettle-dev/fettle/internal/controller/work/env"
 	"github.com/fettle-dev/fettle/internal/controller/work/external"
 	"github.com/fettle-dev/fettle/internal/controller/work/peers"
 	"github.com/fettle-dev/fettle/internal/decide/tolerations"
-	"github.com/fettle-dev/fettle/internal/decide/view"
 )
 
 // addRollouts creates the rollout controller and the watch for conflicting operators. The caller must add both to the
@@ -44,8 +42,8 @@ func (s *setup) addRollouts(ctx context.Context, n *node.Reconciler) (*work.Cont
 	}
 	live := s.mgr.GetAPIReader()
 	c = work.New(work.Options{
-		API:        env.API{Cache: n.Cache, Live: live, Client: n.Client, Namespace: Namespace, Events: n.Events},
-		Settings:   view.Settings{NodeMeta: s.o.nodeMetaSettings(), Comparison: tolerations.Comparison(s.o.TolerationComparison), ProviderKeys: s.o.ProviderKeys},
+		Cache: n.Cache, Live: live, Client: n.Client, Namespace: Namespace, Events: n.Events,
+		NodeMeta: s.o.nodeMetaSettings(), Comparison: tolerations.Comparison(s.o.TolerationComparison), ProviderKeys: s.o.ProviderKeys,
 		Informers:  n.Cache,
 		Pods:       anyKind,
 		PullSecret: s.o.ImagePullSecret,

@@ -8,7 +8,6 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	storagev1 "k8s.io/api/storage/v1"
 	"k8s.io/apimachinery/pkg/api/resource"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
@@ -34,9 +33,9 @@ func TestRolloutWithShippedRBAC(t *testing.T) {
 		err := w.Get(t.Context(), client.ObjectKey{Namespace: "default", Name: "default"}, &corev1.ServiceAccount{})
 		return err == nil, "none"
 	})
-	pod := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "busy"}, Spec: corev1.PodSpec{
+	pod := &corev1.Pod{Namespace: "default", Name: "busy", Spec: corev1.PodSpec{
 		NodeName: "a", TerminationGracePeriodSeconds: new(int64(0)), Containers: []corev1.Container{{Name: "main", Image: "example.com/web"}}}}
-	nw := &nodewrightv1alpha1.NodeWright{ObjectMeta: metav1.ObjectMeta{Name: "tuning"}}
+	nw := &nodewrightv1alpha1.NodeWright{Name: "tuning"}
 	nw.Spec.NodeSelectors.MatchLabels = map[string]string{"pool": "gpu"}
 	nw.Spec.Packages = map[string]nodewrightv1alpha1.Package{"sysctl": {Version: "1.0.0", Image: "example.com/sysctl", ConfigMap: map[string]string{"a.conf": "x=1"},
 		Interrupt: &nodewrightv1alpha1.Interrupt{Type: nodewrightv1alpha1.InterruptService, Services: []string{"containerd"}}}}
@@ -80,15 +79,15 @@ func (f *fixture) startAgent(t testing.TB, node string, options fleet.Options) *
 // undrainedVolume returns a volume on a node and a pod that uses it. The drain does not evict the pod, so it must not
 // wait for the volume.
 func undrainedVolume(node string) []client.Object {
-	claim := &corev1.PersistentVolumeClaim{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "data"}, Spec: corev1.PersistentVolumeClaimSpec{
+	claim := &corev1.PersistentVolumeClaim{Namespace: "default", Name: "data", Spec: corev1.PersistentVolumeClaimSpec{
 		VolumeName: "volume", AccessModes: []corev1.PersistentVolumeAccessMode{corev1.ReadWriteOnce},
 		Resources: corev1.VolumeResourceRequirements{Requests: corev1.ResourceList{corev1.ResourceStorage: resource.MustParse("1Gi")}}}}
-	stays := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "stays", Annotations: map[string]string{corev1.MirrorPodAnnotationKey: "static"}}, Spec: corev1.PodSpec{
+	stays := &corev1.Pod{Namespace: "default", Name: "stays", Annotations: map[string]string{corev1.MirrorPodAnnotationKey: "static"}, Spec: corev1.PodSpec{
 		NodeName: node, Containers: []corev1.Container{{Name: "main", Image: "example.com/web"}},
-		Volumes: []corev1.Volume{{Name: "data", VolumeSource: corev1.VolumeSource{PersistentVolumeClaim: &corev1.PersistentVolumeClaimVolumeSource{ClaimName: claim.Name}}}}}}
+		Volumes: []corev1.Volume{{Name: "data", PersistentVolumeClaim: &corev1.PersistentVolumeClaimVolumeSource{ClaimName: claim.Name}}}}}
 	return []client.Object{claim, stays,
-		&storagev1.CSINode{ObjectMeta: metav1.ObjectMeta{Name: node}, Spec: storagev1.CSINodeSpec{Drivers: []storagev1.CSINodeDriver{{Name: "csi.example.com", NodeID: node}}}},
-		&storagev1.VolumeAttachment{ObjectMeta: metav1.ObjectMeta{Name: "csi-volume"}, Spec: storagev1.VolumeAttachmentSpec{
+		&storagev1.CSINode{Name: node, Spec: storagev1.CSINodeSpec{Drivers: []storagev1.CSINodeDriver{{Name: "csi.example.com", NodeID: node}}}},
+		&storagev1.VolumeAttachment{Name: "csi-volume", Spec: storagev1.VolumeAttachmentSpec{
 			Attacher: "csi.example.com", NodeName: node, Source: storagev1.VolumeAttachmentSource{PersistentVolumeName: new("volume")}}},
 	}
 }

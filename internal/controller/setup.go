@@ -147,7 +147,7 @@ func (s *setup) ensureNamespaces(ctx context.Context) error {
 		namespace := &corev1.Namespace{}
 		err := s.mgr.GetAPIReader().Get(ctx, client.ObjectKey{Name: name}, namespace)
 		if apierrors.IsNotFound(err) {
-			namespace = &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: name}}
+			namespace = &corev1.Namespace{Name: name}
 			if err = s.mgr.GetClient().Create(ctx, namespace); apierrors.IsAlreadyExists(err) {
 				err = nil
 			}

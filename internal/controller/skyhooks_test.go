@@ -9,7 +9,6 @@ import (
 
 	coordinationv1 "k8s.io/api/coordination/v1"
 	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
@@ -60,7 +59,7 @@ func (f *fixture) applySkyhook(t *testing.T, name, metadata, spec string) {
 // runOperator renews the leader Lease of NVIDIA's operator until stop is called.
 func (f *fixture) runOperator(t *testing.T) (stop func()) {
 	t.Helper()
-	lease := &coordinationv1.Lease{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: takeover.LeaseName}, Spec: coordinationv1.LeaseSpec{HolderIdentity: new("skyhook")}}
+	lease := &coordinationv1.Lease{Namespace: "default", Name: takeover.LeaseName, Spec: coordinationv1.LeaseSpec{HolderIdentity: new("skyhook")}}
 	if err := f.Create(t.Context(), lease); err != nil {
 		t.Fatal(err)
 	}

@@ -13,7 +13,6 @@ import (
 	"testing"
 
 	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/fettle-dev/fettle/test/await"
@@ -107,7 +106,7 @@ func TestStart(t *testing.T) {
 		if err := w.Get(t.Context(), client.ObjectKey{Name: "fettle-node-lease"}, &corev1.Namespace{}); err != nil {
 			t.Error(err)
 		}
-		node := &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "n", Labels: map[string]string{"pool": "start"}}}
+		node := &corev1.Node{Name: "n", Labels: map[string]string{"pool": "start"}}
 		if err := w.Create(t.Context(), node); err != nil {
 			t.Fatal(err)
 		}

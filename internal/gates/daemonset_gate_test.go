@@ -30,10 +30,9 @@ func TestPodsByNode(t *testing.T) {
 		pods := map[string]*corev1.Pod{} // the API server's state
 
 		draw := func() *corev1.Pod {
-			p := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{
+			p := &corev1.Pod{
 				Name:   rapid.SampledFrom([]string{"p", "q", "r"}).Draw(t, "name"),
-				Labels: map[string]string{appsv1.ControllerRevisionHashLabelKey: rapid.SampledFrom([]string{"old", "new"}).Draw(t, "hash")},
-			}}
+				Labels: map[string]string{appsv1.ControllerRevisionHashLabelKey: rapid.SampledFrom([]string{"old", "new"}).Draw(t, "hash")}}
 			if rapid.IntRange(0, 4).Draw(t, "owned") > 0 {
 				p.OwnerReferences = ours
 			}

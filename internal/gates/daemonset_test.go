@@ -98,7 +98,7 @@ func TestEvaluateDaemonSet(t *testing.T) {
 			if tc.no {
 				current = revision{}
 			}
-			node := &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "n", Labels: tc.labels, CreationTimestamp: metav1.Time{Time: tc.joined}}, Spec: corev1.NodeSpec{Taints: tc.taints}}
+			node := &corev1.Node{Name: "n", Labels: tc.labels, CreationTimestamp: metav1.Time{Time: tc.joined}, Spec: corev1.NodeSpec{Taints: tc.taints}}
 			available := func(p pod) bool { return !strings.HasPrefix(p.name, "young") }
 			got := evaluateDaemonSet("DaemonSet a/b", tc.set, current, tc.pods, available, node, tc.compares)
 			if got.ready != tc.want || !strings.Contains(got.message, tc.wantMessage) || (got.message == "") != (got.ready == "True") {

@@ -43,7 +43,7 @@ func (c *changeCollector) take() (nodes []string, rules []types.UID) {
 }
 
 func ruleOf(uid types.UID, objects ...readinessv1alpha1.ObjectRequirement) readinessv1alpha1.NodeReadinessRule {
-	return readinessv1alpha1.NodeReadinessRule{ObjectMeta: metav1.ObjectMeta{UID: uid}, Spec: readinessv1alpha1.NodeReadinessRuleSpec{Objects: objects}}
+	return readinessv1alpha1.NodeReadinessRule{UID: uid, Spec: readinessv1alpha1.NodeReadinessRuleSpec{Objects: objects}}
 }
 
 // Against a real API server, only the objects that the current rules require are watched, and a change notifies only
@@ -80,12 +80,12 @@ func TestWatchesFollowRules(t *testing.T) {
 	own := readinessv1alpha1.ObjectRequirement{Name: "own", Object: &readinessv1alpha1.ReadyObject{APIVersion: "v1", Kind: "ConfigMap", Namespace: "default", Name: "of-$(NODE_NAME)"}}
 	create := func(name string) {
 		t.Helper()
-		if _, err := clients.CoreV1().ConfigMaps("default").Create(t.Context(), &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Name: name}}, metav1.CreateOptions{}); err != nil {
+		if _, err := clients.CoreV1().ConfigMaps("default").Create(t.Context(), &corev1.ConfigMap{Name: name}, metav1.CreateOptions{}); err != nil {
 			t.Fatal(err)
 		}
 	}
 	on := func(node string, required readinessv1alpha1.ObjectRequirement) string {
-		ready, message := g.Verdict(&corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: node}}, required)
+		ready, message := g.Verdict(&corev1.Node{Name: node}, required)
 		return string(ready) + " " + message
 	}
 	becomes := func(want string, node string, required readinessv1alpha1.ObjectRequirement) {
@@ -152,13 +152,13 @@ func BenchmarkVerdict(b *testing.B) {
 	const nodes = 5000
 	required := readinessv1alpha1.ObjectRequirement{Name: "plugin", DaemonSet: &readinessv1alpha1.DaemonSetOnNode{Namespace: "a", Name: "b"}}
 	d := newDaemonSetGate(*required.DaemonSet, Options{RulesChanged: func([]types.UID) {}, NodeChanged: func(string) {}, MessageChanged: func() {}}, nil)
-	m := &ownedObjects{byNode: map[string][]pod{}, revisions: &watchCache[revision]{syncState: syncState{synced: true}}, pods: &watchCache[pod]{syncState: syncState{synced: true}}, current: revision{1, "h"}}
+	m := &ownedObjects{byNode: map[string][]pod{}, revisions: &watchCache[revision]{synced: true}, pods: &watchCache[pod]{synced: true}, current: revision{1, "h"}}
 	d.owned, d.set.synced, d.set.items = m, true, map[string]daemonSet{"b": {generation: 1, observed: 1}}
 	for i := range nodes {
 		m.byNode[fmt.Sprintf("node-%d", i)] = []pod{{name: fmt.Sprintf("pod-%d", i), hash: "h", ready: true}}
 	}
 	g := &Gates{daemonSets: map[readinessv1alpha1.DaemonSetOnNode]*daemonSetGate{*required.DaemonSet: d}}
-	node := &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "node-17"}}
+	node := &corev1.Node{Name: "node-17"}
 	b.ReportAllocs()
 	for b.Loop() {
 		if ready, message := g.Verdict(node, required); ready != corev1.ConditionTrue {

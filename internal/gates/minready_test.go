@@ -34,7 +34,7 @@ func newMinReadyFixture(t *testing.T, pods ...any) *minReadyFixture {
 	r.gate.set.synced = true
 	r.owned = r.gate.newOwnedObjects("set", labels.Everything())
 	r.gate.owned = r.owned
-	revision := &appsv1.ControllerRevision{ObjectMeta: metav1.ObjectMeta{Name: "r", OwnerReferences: ownedBySet, Labels: map[string]string{appsv1.ControllerRevisionHashLabelKey: "new"}}, Revision: 1}
+	revision := &appsv1.ControllerRevision{Name: "r", OwnerReferences: ownedBySet, Labels: map[string]string{appsv1.ControllerRevisionHashLabelKey: "new"}, Revision: 1}
 	_ = r.owned.revisions.Replace([]any{revision}, "")
 	_ = r.owned.pods.Replace(pods, "")
 	return r
@@ -45,15 +45,15 @@ var ownedBySet = []metav1.OwnerReference{{UID: "set", Controller: new(true)}}
 // podWithReady returns the node's pod with the given Ready status and transition time.
 func podWithReady(ready corev1.ConditionStatus, since time.Time) *corev1.Pod {
 	return &corev1.Pod{
-		ObjectMeta: metav1.ObjectMeta{Name: "p", OwnerReferences: ownedBySet, Labels: map[string]string{appsv1.ControllerRevisionHashLabelKey: "new"}},
-		Spec:       corev1.PodSpec{NodeName: "n"},
-		Status:     corev1.PodStatus{Conditions: []corev1.PodCondition{{Type: corev1.PodReady, Status: ready, LastTransitionTime: metav1.Time{Time: since}}}},
+		Name: "p", OwnerReferences: ownedBySet, Labels: map[string]string{appsv1.ControllerRevisionHashLabelKey: "new"},
+		Spec:   corev1.PodSpec{NodeName: "n"},
+		Status: corev1.PodStatus{Conditions: []corev1.PodCondition{{Type: corev1.PodReady, Status: ready, LastTransitionTime: metav1.Time{Time: since}}}},
 	}
 }
 
 func (r *minReadyFixture) expect(want corev1.ConditionStatus) {
 	r.Helper()
-	if got := r.gate.verdict(&corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "n"}}); got.ready != want {
+	if got := r.gate.verdict(&corev1.Node{Name: "n"}); got.ready != want {
 		r.Errorf("got %s %q, want %s", got.ready, got.message, want)
 	}
 }
@@ -127,9 +127,9 @@ func TestMinReadySeconds(t *testing.T) {
 			synctest.Wait()
 			r.expect("True")
 			_ = r.gate.set.Update(&appsv1.DaemonSet{
-				ObjectMeta: metav1.ObjectMeta{Name: "b", UID: "set", Generation: 2},
-				Spec:       appsv1.DaemonSetSpec{MinReadySeconds: 30},
-				Status:     appsv1.DaemonSetStatus{ObservedGeneration: 2},
+				Name: "b", UID: "set", Generation: 2,
+				Spec:   appsv1.DaemonSetSpec{MinReadySeconds: 30},
+				Status: appsv1.DaemonSetStatus{ObservedGeneration: 2},
 			})
 			r.expectReadyAfter(30*time.Second - minReady)
 		})

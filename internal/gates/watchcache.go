@@ -186,7 +186,7 @@ func (f *watchCache[V]) toItem(obj any) *cacheItem[V] {
 	case *cacheItem[V]:
 		return o
 	case metav1.Object:
-		r := &cacheItem[V]{ObjectMeta: metav1.ObjectMeta{Namespace: o.GetNamespace(), Name: o.GetName()}}
+		r := &cacheItem[V]{Namespace: o.GetNamespace(), Name: o.GetName()}
 		r.value, r.ok = f.convert(o)
 		return r
 	default: // reflectors pass only objects

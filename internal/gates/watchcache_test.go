@@ -49,7 +49,7 @@ func (s *fakeServer) listWatcher(context.Context) (cache.ListerWatcher, error) {
 					return nil, ctx.Err()
 				}
 			}
-			list := &corev1.ConfigMapList{ListMeta: metav1.ListMeta{ResourceVersion: "1"}}
+			list := &corev1.ConfigMapList{ResourceVersion: "1"}
 			for _, name := range s.names {
 				list.Items = append(list.Items, configMap(name))
 			}
@@ -72,7 +72,7 @@ func (s *fakeServer) listWatcher(context.Context) (cache.ListerWatcher, error) {
 }
 
 func configMap(name string) corev1.ConfigMap {
-	return corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Name: name, ResourceVersion: "1"}}
+	return corev1.ConfigMap{Name: name, ResourceVersion: "1"}
 }
 
 // failWith makes every request fail with the error, and expires the watches. Nil restores normal operation.

@@ -150,7 +150,7 @@ func (t *Tester) findFreeGPUs(ctx context.Context, r Request) ([]*gpu, nvidia.CU
 	}
 	var gpus []*gpu
 	for _, d := range reading.Sample.Devices {
-		g := &gpu{TestedGPU: fettlev1alpha1.TestedGPU{Address: d.PCI}, UUID: d.UUID, model: d.Name}
+		g := &gpu{Address: d.PCI, UUID: d.UUID, model: d.Name}
 		switch inCUDA, found := findDevice(start.Devices, d.UUID); {
 		case hasMIG(d):
 			g.skip(inMIGMode)
@@ -165,7 +165,7 @@ func (t *Tester) findFreeGPUs(ctx context.Context, r Request) ([]*gpu, nvidia.CU
 	}
 	for _, d := range onBus.GPUs {
 		if !slices.ContainsFunc(gpus, func(g *gpu) bool { return g.Address == d.Address }) {
-			gpus = append(gpus, &gpu{TestedGPU: fettlev1alpha1.TestedGPU{Address: d.Address}})
+			gpus = append(gpus, &gpu{Address: d.Address})
 			gpus[len(gpus)-1].skip("the driver does not report it")
 		}
 	}

@@ -119,7 +119,7 @@ func (r *Record) suspect(c *Check, run Result) {
 	reason := c.reason(run.Reason, run.Verdict)
 	if !c.DryRun && run.isFault() && reason.ClassAt(reasons.Severity(run.Verdict), 0).StopsJobs() {
 		for _, part := range run.parts() {
-			f := Fault{HostFault: fettlev1alpha1.HostFault{Check: c.Name, Reason: run.Reason, Part: part}, AllGPUs: c.stopsAllGPUs(reason, part)}
+			f := Fault{Check: c.Name, Reason: run.Reason, Part: part, AllGPUs: c.stopsAllGPUs(reason, part)}
 			if slices.ContainsFunc(r.faults, func(known Fault) bool { return known.is(f.HostFault) && known.takesPods() }) {
 				continue
 			}

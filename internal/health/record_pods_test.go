@@ -161,7 +161,7 @@ func TestEndedFaultsLeaveSpaceForHolders(t *testing.T) {
 		card := cardCheck()
 		card.Name = fmt.Sprint("card", i)
 		r.Observe(&card, broken, podsTime)
-		r.Observe(&card, health.Observation{Result: health.Result{Verdict: health.OK}}, podsTime)
+		r.Observe(&card, health.Observation{Verdict: health.OK}, podsTime)
 	}
 	r.Observe(new(cardCheck()), broken, podsTime)
 	holders := []string{"a/" + strings.Repeat("x", 200), "b/" + strings.Repeat("x", 200)}

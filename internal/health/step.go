@@ -124,7 +124,7 @@ func countRun(prev State, r Result) State {
 	if prev.last.Verdict != r.Verdict {
 		next.streak = 1
 	}
-	for level := rankOK; level < numRanks; level++ {
+	for level := range numRanks {
 		if rankOf(r.Verdict) >= level {
 			next.atLeast[level]++
 		} else {
@@ -155,7 +155,7 @@ func nextVerdict(s State, failure, success int) (Result, bool) {
 			return s.resultForRank(level, s.atLeast[level]), true
 		}
 	}
-	for level := rankOK; level < current; level++ {
+	for level := range current {
 		need := success
 		if level == rankInconclusive {
 			// Wait for the Success threshold too, so that passing runs can complete their own streak first.

@@ -53,11 +53,11 @@ func TestValidatePolicy(t *testing.T) {
 		}), wantText: []string{"budget.percent: Invalid value: 101", "budget.count: Invalid value: 0"}},
 		{name: "no default strategy", change: withDefaultStrategy(v1alpha1.DeploymentStrategy{}), wantText: []string{"spec.default.strategy: Invalid value", "exactly one of"}},
 		{name: "two strategies", change: withDefaultStrategy(v1alpha1.DeploymentStrategy{Fixed: &v1alpha1.FixedStrategy{}, Linear: &v1alpha1.LinearStrategy{}}), wantText: []string{"exactly one of"}},
-		{name: "linear", change: withDefaultStrategy(v1alpha1.DeploymentStrategy{Linear: &v1alpha1.LinearStrategy{Delta: 3, BatchLimits: v1alpha1.BatchLimits{InitialBatch: 2, BatchThreshold: 90, SafetyLimit: 100, FailureThreshold: new(int32(1))}}})},
+		{name: "linear", change: withDefaultStrategy(v1alpha1.DeploymentStrategy{Linear: &v1alpha1.LinearStrategy{Delta: 3, InitialBatch: 2, BatchThreshold: 90, SafetyLimit: 100, FailureThreshold: new(int32(1))}})},
 		{name: "linear with a negative delta", change: withDefaultStrategy(v1alpha1.DeploymentStrategy{Linear: &v1alpha1.LinearStrategy{Delta: -1}}), wantText: []string{"linear.delta"}},
 		{name: "exponential", change: withDefaultStrategy(v1alpha1.DeploymentStrategy{Exponential: &v1alpha1.ExponentialStrategy{GrowthFactor: 2}})},
 		{name: "exponential without growth", change: withDefaultStrategy(v1alpha1.DeploymentStrategy{Exponential: &v1alpha1.ExponentialStrategy{GrowthFactor: 1}}), wantText: []string{"exponential.growthFactor"}},
-		{name: "limits out of range", change: withDefaultStrategy(v1alpha1.DeploymentStrategy{Fixed: &v1alpha1.FixedStrategy{BatchLimits: v1alpha1.BatchLimits{InitialBatch: -1, BatchThreshold: 101, SafetyLimit: -1, FailureThreshold: new(int32(0))}}}),
+		{name: "limits out of range", change: withDefaultStrategy(v1alpha1.DeploymentStrategy{Fixed: &v1alpha1.FixedStrategy{InitialBatch: -1, BatchThreshold: 101, SafetyLimit: -1, FailureThreshold: new(int32(0))}}),
 			wantText: []string{"fixed.initialBatch", "fixed.batchThreshold", "fixed.safetyLimit", "fixed.failureThreshold"}},
 		{name: "no name", change: editSecond(func(c *v1alpha1.Compartment) { c.Name = "" }), wantText: []string{"spec.compartments[1].name: Required"}},
 		{name: "duplicate name", change: editSecond(func(c *v1alpha1.Compartment) { c.Name = "canary" }), wantText: []string{"spec.compartments[1].name: Duplicate value"}},
@@ -138,7 +138,7 @@ func TestPolicyWarnings(t *testing.T) {
 			withDefaultStrategy(v1alpha1.DeploymentStrategy{Exponential: &v1alpha1.ExponentialStrategy{BatchLimits: large}})(p)
 		}, wantText: "spec.default.strategy.exponential.initialBatch is 4"},
 		{name: "batch equal to its budget", change: editSecond(func(c *v1alpha1.Compartment) {
-			c.Strategy = &v1alpha1.DeploymentStrategy{Fixed: &v1alpha1.FixedStrategy{BatchLimits: v1alpha1.BatchLimits{InitialBatch: 3}}}
+			c.Strategy = &v1alpha1.DeploymentStrategy{Fixed: &v1alpha1.FixedStrategy{InitialBatch: 3}}
 		})},
 	} {
 		p := validPolicy()

@@ -19,7 +19,7 @@ import (
 // uidNamespace must not change: directories on hosts are named after the UIDs that are derived from it.
 var uidNamespace = uuid.MustParse("0b1f8a52-6a0d-4d1c-9f5e-5d1c2a3e7f10")
 
-// UIDOf returns the UID of a NodeWright on a host without a cluster.
+// UIDOf returns the UID of a NodeWright on a host without a cluster. The standard package uuid cannot derive a UUID from a name.
 func UIDOf(name string) string { return uuid.NewSHA1(uidNamespace, []byte(name)).String() }
 
 // ValidateStandalone returns all errors of a NodeWright for a host without a cluster.

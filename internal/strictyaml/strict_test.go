@@ -143,8 +143,8 @@ func TestErrorMessages(t *testing.T) {
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			_, err := decode(tc.content)
-			var errs strictyaml.Errors
-			if !errors.As(err, &errs) {
+			errs, ok := errors.AsType[strictyaml.Errors](err)
+			if !ok {
 				t.Fatalf("got %v, want Errors", err)
 			}
 			if got := strings.Split(errs.Error(), "\n"); !slices.Equal(got, tc.want) {
@@ -158,8 +158,8 @@ func TestEveryErrorHasLineNumber(t *testing.T) {
 	property.Check(t, func(t *rapid.T) {
 		keys := rapid.SliceOfNDistinct(rapid.SampledFrom([]string{"one", "two", "three", "four", "five", "six"}), 1, 6, rapid.ID).Draw(t, "keys")
 		_, err := decode(strings.Join(keys, ": x\n") + ": x\n")
-		var errs strictyaml.Errors
-		if !errors.As(err, &errs) || len(errs) != len(keys) {
+		errs, ok := errors.AsType[strictyaml.Errors](err)
+		if !ok || len(errs) != len(keys) {
 			t.Fatalf("want %d errors, got %v", len(keys), err)
 		}
 		for i, f := range errs {

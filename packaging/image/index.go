@@ -73,7 +73,7 @@ func buildIndex(tarballs []string) (v1.ImageIndex, error) {
 			return nil, fmt.Errorf("%s and %s are both for %s", other, path, platform)
 		}
 		sources[platform.String()] = path
-		index = mutate.AppendManifests(index, mutate.IndexAddendum{Add: image, Descriptor: v1.Descriptor{Platform: platform}})
+		index = mutate.AppendManifests(index, mutate.IndexAddendum{Add: image, Platform: platform})
 	}
 	return index, nil
 }

@@ -46,7 +46,7 @@ func (f *fixture) join(t *testing.T, node string) (kubeconfig string) {
 	if f.clients, err = kubernetes.NewForConfig(f.cluster.Config()); err != nil {
 		t.Fatal(err)
 	}
-	created, err := f.clients.CoreV1().Nodes().Create(t.Context(), &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: node}}, metav1.CreateOptions{})
+	created, err := f.clients.CoreV1().Nodes().Create(t.Context(), &corev1.Node{Name: node}, metav1.CreateOptions{})
 	if err != nil {
 		t.Fatal(err)
 	}

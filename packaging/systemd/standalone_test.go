@@ -87,11 +87,11 @@ func (f *fixture) repairCNI(t *testing.T) {
 func (f *fixture) status(t *testing.T, args ...string) (out string, code int) {
 	t.Helper()
 	out = f.exec(t, append([]string{"sh", "-c", `nodeagent status "$@"; echo "exit status $?"`, "sh"}, args...)...)
-	at := strings.LastIndex(out, "exit status ")
-	if _, err := fmt.Sscanf(out[at:], "exit status %d", &code); err != nil {
+	printed, status, _ := strings.CutLast(out, "exit status ")
+	if _, err := fmt.Sscan(status, &code); err != nil {
 		t.Fatalf("%v\n%s", err, out)
 	}
-	return out[:at], code
+	return printed, code
 }
 
 func (f *fixture) awaitVerdict(t *testing.T, check, want string) {

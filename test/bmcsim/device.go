@@ -30,7 +30,7 @@ func (s *Sim) Attach(ctx context.Context, hostRoot string) error {
 	s.cleanups = append(s.cleanups, func() error { return os.Remove(target) })
 	root := &fs.Inode{}
 	_, err = fs.Mount(mountPoint, root, &fs.Options{
-		MountOptions: fuse.MountOptions{FsName: "bmcsim", Name: "bmcsim", DirectMount: true, AllowOther: true},
+		FsName: "bmcsim", Name: "bmcsim", DirectMount: true, AllowOther: true,
 		OnAdd: func(ctx context.Context) {
 			root.AddChild("ipmi0", root.NewPersistentInode(ctx, s.device, fs.StableAttr{}), false)
 		},

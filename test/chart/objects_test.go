@@ -84,8 +84,8 @@ func (c *cluster) expectBudgetAndMode(t *testing.T, want string) {
 func (c *cluster) startDefaultController(t *testing.T) {
 	t.Helper()
 	c.startController(t, corev1.Pod{
-		ObjectMeta: metav1.ObjectMeta{Namespace: "fettle-system"},
-		Spec:       corev1.PodSpec{ServiceAccountName: "controller", Containers: []corev1.Container{{}}},
+		Namespace: "fettle-system",
+		Spec:      corev1.PodSpec{ServiceAccountName: "controller", Containers: []corev1.Container{{}}},
 	})
 }
 

@@ -22,8 +22,8 @@ func TestWholeControlPlaneStarts(t *testing.T) {
 	clients := clientset(t, c)
 
 	pod := &corev1.Pod{
-		ObjectMeta: metav1.ObjectMeta{Name: "waits", Namespace: "default"},
-		Spec:       corev1.PodSpec{Containers: []corev1.Container{{Name: "c", Image: "none"}}},
+		Name: "waits", Namespace: "default",
+		Spec: corev1.PodSpec{Containers: []corev1.Container{{Name: "c", Image: "none"}}},
 	}
 	if _, err := clients.CoreV1().Pods("default").Create(t.Context(), pod, metav1.CreateOptions{}); err != nil {
 		t.Fatalf("create pod with the default ServiceAccount: %v", err)

@@ -31,7 +31,7 @@ func TestCredentials(t *testing.T) {
 	if _, err := admin.CoreV1().Nodes().Create(t.Context(), node("machine-2"), metav1.CreateOptions{}); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := admin.CoreV1().ServiceAccounts("default").Create(t.Context(), &corev1.ServiceAccount{ObjectMeta: metav1.ObjectMeta{Name: "agent"}}, metav1.CreateOptions{}); err != nil {
+	if _, err := admin.CoreV1().ServiceAccounts("default").Create(t.Context(), &corev1.ServiceAccount{Name: "agent"}, metav1.CreateOptions{}); err != nil {
 		t.Fatal(err)
 	}
 
@@ -89,8 +89,8 @@ func TestCredentials(t *testing.T) {
 
 	t.Run("a pod-bound token has the claim of the pod's node", func(t *testing.T) {
 		pod, err := admin.CoreV1().Pods("default").Create(t.Context(), &corev1.Pod{
-			ObjectMeta: metav1.ObjectMeta{Name: "agent-x"},
-			Spec:       corev1.PodSpec{NodeName: "machine-1", ServiceAccountName: "agent", Containers: []corev1.Container{{Name: "c", Image: "none"}}},
+			Name: "agent-x",
+			Spec: corev1.PodSpec{NodeName: "machine-1", ServiceAccountName: "agent", Containers: []corev1.Container{{Name: "c", Image: "none"}}},
 		}, metav1.CreateOptions{})
 		if err != nil {
 			t.Fatal(err)
@@ -112,7 +112,7 @@ func TestCredentials(t *testing.T) {
 
 	t.Run("a bootstrap token authenticates", func(t *testing.T) {
 		secret := &corev1.Secret{
-			ObjectMeta: metav1.ObjectMeta{Name: "bootstrap-token-abcdef", Namespace: "kube-system"},
+			Name: "bootstrap-token-abcdef", Namespace: "kube-system",
 			Type:       corev1.SecretTypeBootstrapToken,
 			StringData: map[string]string{"token-id": "abcdef", "token-secret": "0123456789abcdef", "usage-bootstrap-authentication": "true"},
 		}

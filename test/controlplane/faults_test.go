@@ -67,5 +67,5 @@ func TestStartErrorIncludesCause(t *testing.T) {
 }
 
 func node(name string) *corev1.Node {
-	return &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: name}}
+	return &corev1.Node{Name: name}
 }

@@ -42,10 +42,10 @@ func TestAPIServerReachesKubeletByNodeName(t *testing.T) {
 	if _, err := clients.CoreV1().Nodes().Create(t.Context(), own, metav1.CreateOptions{}); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := clients.CoreV1().ServiceAccounts("default").Create(t.Context(), &corev1.ServiceAccount{ObjectMeta: metav1.ObjectMeta{Name: "default"}}, metav1.CreateOptions{}); err != nil {
+	if _, err := clients.CoreV1().ServiceAccounts("default").Create(t.Context(), &corev1.ServiceAccount{Name: "default"}, metav1.CreateOptions{}); err != nil {
 		t.Fatal(err)
 	}
-	pod := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Name: "p"}, Spec: corev1.PodSpec{NodeName: "machine-1", Containers: []corev1.Container{{Name: "c", Image: "none"}}}}
+	pod := &corev1.Pod{Name: "p", Spec: corev1.PodSpec{NodeName: "machine-1", Containers: []corev1.Container{{Name: "c", Image: "none"}}}}
 	if _, err := clients.CoreV1().Pods("default").Create(t.Context(), pod, metav1.CreateOptions{}); err != nil {
 		t.Fatal(err)
 	}

@@ -32,7 +32,7 @@ func Mount(t testing.TB) *FS {
 	t.Helper()
 	tier.Root(t)
 	f := &FS{Path: t.TempDir(), live: newDisk(), last: root}
-	server, err := fs.Mount(f.Path, &node{fsys: f, ino: root}, &fs.Options{MountOptions: fuse.MountOptions{FsName: "crashfs", Name: "crashfs", DirectMount: true, AllowOther: true}})
+	server, err := fs.Mount(f.Path, &node{fsys: f, ino: root}, &fs.Options{FsName: "crashfs", Name: "crashfs", DirectMount: true, AllowOther: true})
 	if err != nil {
 		t.Fatalf("mount crashfs (requires root and /dev/fuse): %v", err)
 	}

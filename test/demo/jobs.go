@@ -76,10 +76,8 @@ func (j *jobs) start(ctx context.Context, pod *corev1.Pod) error {
 func jobPod(node string) *corev1.Pod {
 	name := "train-" + node
 	return &corev1.Pod{
-		ObjectMeta: metav1.ObjectMeta{
-			Namespace: metav1.NamespaceDefault, Name: name, Labels: map[string]string{batchv1.JobNameLabel: name},
-			OwnerReferences: []metav1.OwnerReference{{APIVersion: "batch/v1", Kind: "Job", Name: name, UID: "simulated", Controller: new(true)}},
-		},
+		Namespace: metav1.NamespaceDefault, Name: name, Labels: map[string]string{batchv1.JobNameLabel: name},
+		OwnerReferences: []metav1.OwnerReference{{APIVersion: "batch/v1", Kind: "Job", Name: name, UID: "simulated", Controller: new(true)}},
 		Spec: corev1.PodSpec{
 			NodeName:   node,
 			Containers: []corev1.Container{{Name: "train", Image: "registry.example.com/train:1"}},

@@ -23,7 +23,7 @@ func (j *jobs) installStorage(ctx context.Context) error {
 	return errors.Join(
 		j.client.Create(ctx, &corev1.Namespace{ObjectMeta: name}),
 		j.client.Create(ctx, &schedulingv1.PriorityClass{ObjectMeta: name, Value: pods.StoragePriority}),
-		client.IgnoreAlreadyExists(j.client.Create(ctx, &corev1.ServiceAccount{ObjectMeta: metav1.ObjectMeta{Namespace: storageName, Name: "default"}})),
+		client.IgnoreAlreadyExists(j.client.Create(ctx, &corev1.ServiceAccount{Namespace: storageName, Name: "default"})),
 	)
 }
 

@@ -36,8 +36,8 @@ checks:
 	// A slow API server can make the fleet verdict Blind. The default cooldown would then delay the marking until
 	// systemd's watchdog has restarted the suspended agent.
 	must.NoError(t, s.Client.Create(ctx, &fettlev1alpha1.FleetPolicy{
-		ObjectMeta: metav1.ObjectMeta{Name: fettlev1alpha1.FleetPolicyName},
-		Spec:       fettlev1alpha1.FleetPolicySpec{Silence: &fettlev1alpha1.SilencePolicy{Cooldown: &metav1.Duration{Duration: time.Second}}},
+		Name: fettlev1alpha1.FleetPolicyName,
+		Spec: fettlev1alpha1.FleetPolicySpec{Silence: &fettlev1alpha1.SilencePolicy{Cooldown: &metav1.Duration{Duration: time.Second}}},
 	}))
 	must.NoError(t, s.ControlPlane.Apply(ctx, s.Path("deploy/examples")))
 	await.For(t, "the node to be healthy",

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
@@ -63,8 +62,8 @@ func TestGPURuleNeverBlocksTheDriver(t *testing.T) {
 // newPodIsScheduled creates a pod with only these tolerations, and returns a check of its condition PodScheduled.
 func newPodIsScheduled(t *testing.T, s *stack.Stack, name string, want corev1.ConditionStatus, tolerations ...corev1.Toleration) func(context.Context) error {
 	pod := &corev1.Pod{
-		ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: name},
-		Spec:       corev1.PodSpec{Containers: []corev1.Container{{Name: name, Image: "example.com/" + name}}, Tolerations: tolerations},
+		Namespace: "default", Name: name,
+		Spec: corev1.PodSpec{Containers: []corev1.Container{{Name: name, Image: "example.com/" + name}}, Tolerations: tolerations},
 	}
 	must.NoError(t, s.Client.Create(t.Context(), pod))
 	return func(ctx context.Context) error {

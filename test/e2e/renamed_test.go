@@ -57,7 +57,7 @@ func TestRenamedNode(t *testing.T) {
 		await.For(t, "the node to be healthy", healthy(n.Name))
 		return n, n.Name
 	}
-	two := &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "two"}}
+	two := &corev1.Node{Name: "two"}
 	must.NoError(t, s.Client.Create(ctx, two))
 
 	t.Run("the configuration names a different node than the token", func(t *testing.T) {

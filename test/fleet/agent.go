@@ -133,7 +133,7 @@ func (a *agent) register(ctx context.Context) error {
 func (a *agent) node() *corev1.Node {
 	now := metav1.Now()
 	node := &corev1.Node{
-		ObjectMeta: metav1.ObjectMeta{Name: a.name, Labels: maps.Clone(a.fleet.opts.Labels)},
+		Name: a.name, Labels: maps.Clone(a.fleet.opts.Labels),
 		Status: corev1.NodeStatus{
 			Conditions: []corev1.NodeCondition{{
 				Type: corev1.NodeReady, Status: corev1.ConditionTrue, Reason: "KubeletReady", LastHeartbeatTime: now, LastTransitionTime: now,
@@ -207,9 +207,8 @@ func (a *agent) renew(ctx context.Context) error {
 		}()
 		var stored *coordinationv1.Lease
 		if a.lease == nil {
-			stored, err = leases.Create(ctx, a.renewed(&coordinationv1.Lease{ObjectMeta: metav1.ObjectMeta{
-				Name: a.name, OwnerReferences: []metav1.OwnerReference{{APIVersion: "v1", Kind: "Node", Name: a.name, UID: a.uid}},
-			}}), metav1.CreateOptions{})
+			stored, err = leases.Create(ctx, a.renewed(&coordinationv1.Lease{
+				Name: a.name, OwnerReferences: []metav1.OwnerReference{{APIVersion: "v1", Kind: "Node", Name: a.name, UID: a.uid}}}), metav1.CreateOptions{})
 		} else {
 			stored, err = leases.Update(ctx, a.renewed(a.lease), metav1.UpdateOptions{})
 		}

@@ -23,7 +23,7 @@ func engineCheck(c fettlev1alpha1.HostCheck) *health.Check {
 
 func stateOf(c fettlev1alpha1.HostCheck) health.CheckState {
 	verdict := cmp.Or(health.Verdict(c.Status), health.OK)
-	return health.CheckState{Since: c.Since.Time, Result: health.Result{Verdict: verdict, Reason: c.Reason, Message: c.Message, Subjects: health.NewSubjects(c.Subjects...), Codes: health.NewCodes(c.Codes)}}
+	return health.CheckState{Since: c.Since.Time, Verdict: verdict, Reason: c.Reason, Message: c.Message, Subjects: health.NewSubjects(c.Subjects...), Codes: health.NewCodes(c.Codes)}
 }
 
 // recordFaults passes what the checks find through the real agent's record, and returns the checks to publish. a.mu must be held.

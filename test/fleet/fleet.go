@@ -200,7 +200,7 @@ func setDefaults(opts *Options) {
 }
 
 func createLeaseNamespace(ctx context.Context, clients *kubernetes.Clientset) error {
-	namespace := &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: fettlev1alpha1.LeaseNamespace}}
+	namespace := &corev1.Namespace{Name: fettlev1alpha1.LeaseNamespace}
 	_, err := clients.CoreV1().Namespaces().Create(ctx, namespace, metav1.CreateOptions{})
 	if err != nil && !apierrors.IsAlreadyExists(err) {
 		return fmt.Errorf("create namespace %s: %w", namespace.Name, err)

@@ -133,7 +133,7 @@ func TestAgentRepublishesWhenHostIsUnknown(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	host := &fettlev1alpha1.Host{ObjectMeta: metav1.ObjectMeta{Name: f.Name(0)}, Spec: fettlev1alpha1.HostSpec{NodeUID: node.UID}}
+	host := &fettlev1alpha1.Host{Name: f.Name(0), Spec: fettlev1alpha1.HostSpec{NodeUID: node.UID}}
 	if err := hosts.Create(t.Context(), host); err != nil {
 		t.Fatal(err)
 	}

@@ -384,7 +384,7 @@ func SetPolicyTestsGPUs(policy *fettlev1alpha1.RepairPolicy, tests bool) {
 		}
 		rule.Verify = nil
 		if tests {
-			rule.Verify = &fettlev1alpha1.RepairVerification{Verification: fettlev1alpha1.Verification{TestGPUs: &fettlev1alpha1.GPUTest{}}}
+			rule.Verify = &fettlev1alpha1.RepairVerification{TestGPUs: &fettlev1alpha1.GPUTest{}}
 		}
 	}
 }

@@ -74,7 +74,7 @@ func (p *fixture) node(i int) *corev1.Node {
 func (p *fixture) admit(i int, interrupt nodewrightv1alpha1.InterruptType) *fettlev1alpha1.HostWork {
 	p.t.Helper()
 	work := &fettlev1alpha1.HostWork{
-		ObjectMeta: metav1.ObjectMeta{Name: p.fleet.Name(i)},
+		Name: p.fleet.Name(i),
 		Spec: fettlev1alpha1.HostWorkSpec{NodeUID: p.node(i).UID, FormatVersion: fettlev1alpha1.HostWorkFormat, Work: []fettlev1alpha1.PlannedWork{{
 			NodeWright: "tuning", UID: "of-tuning", Generation: 1, Revision: "first",
 			Packages: []fettlev1alpha1.PlannedPackage{{
@@ -196,7 +196,7 @@ func TestAgentsRunTheirWork(t *testing.T) {
 func (p *fixture) planReboot(i int, drained bool) *fettlev1alpha1.HostWork {
 	p.t.Helper()
 	work := &fettlev1alpha1.HostWork{
-		ObjectMeta: metav1.ObjectMeta{Name: p.fleet.Name(i)},
+		Name: p.fleet.Name(i),
 		Spec: fettlev1alpha1.HostWorkSpec{NodeUID: p.node(i).UID, FormatVersion: fettlev1alpha1.MaintenanceFormat, Work: []fettlev1alpha1.PlannedWork{{
 			NodeWright: fettlev1alpha1.MaintenanceWork, UID: "m-1", Generation: 1, Revision: "m-1",
 			Maintenance: &fettlev1alpha1.PlannedMaintenance{Name: "m", Interrupt: &nodewrightv1alpha1.Interrupt{Type: nodewrightv1alpha1.InterruptReboot}},

@@ -113,9 +113,9 @@ func (k *fakeKubelet) runBoot(ctx context.Context, bootID string) {
 // register creates the Node. An existing Node is left unchanged; report updates its status.
 func (k *fakeKubelet) register(ctx context.Context, bootID string) error {
 	node := &corev1.Node{
-		ObjectMeta: metav1.ObjectMeta{Name: k.opts.Node, Labels: map[string]string{
+		Name: k.opts.Node, Labels: map[string]string{
 			corev1.LabelHostname: k.opts.Node, corev1.LabelOSStable: runtime.GOOS, corev1.LabelArchStable: runtime.GOARCH,
-		}},
+		},
 		Spec: corev1.NodeSpec{Taints: k.opts.Taints},
 	}
 	maps.Copy(node.Labels, k.opts.Labels)

@@ -109,7 +109,7 @@ func (c *Cluster) StartControllerOn(config *rest.Config, changes ...func(*contro
 // renewWatchdog makes the last of the renewals that a controller has skipped. The next leader would count the time since the one
 // before as unobserved.
 func (c *Cluster) renewWatchdog() {
-	lease := &coordinationv1.Lease{ObjectMeta: metav1.ObjectMeta{Namespace: fettlev1alpha1.LeaseNamespace, Name: fettlev1alpha1.CanaryLease}}
+	lease := &coordinationv1.Lease{Namespace: fettlev1alpha1.LeaseNamespace, Name: fettlev1alpha1.CanaryLease}
 	renewed := lease.DeepCopy()
 	renewed.Spec.RenewTime = new(metav1.NowMicro())
 	if err := c.Patch(context.Background(), renewed, client.MergeFrom(lease)); client.IgnoreNotFound(err) != nil {

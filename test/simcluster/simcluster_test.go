@@ -5,7 +5,6 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/sets"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
@@ -30,7 +29,7 @@ func TestRolloutRebootsEachNodeOnceDespiteFaults(t *testing.T) {
 		})
 		nodes := c.StartFleet(fleet.Options{Nodes: 3, Work: &fleet.Work{Takes: func(int, stages.Task) time.Duration { return 20 * time.Second }}})
 		c.ControllerConn.SetFaults(memapi.Faults{MaxWatchDelay: time.Second, LostResponses: 0.1})
-		nw := &nodewrightv1alpha1.NodeWright{ObjectMeta: metav1.ObjectMeta{Name: "kernel"}}
+		nw := &nodewrightv1alpha1.NodeWright{Name: "kernel"}
 		nw.Spec.InterruptionBudget = &nodewrightv1alpha1.InterruptionBudget{Count: new(int32(1))}
 		nw.Spec.Packages = map[string]nodewrightv1alpha1.Package{
 			"kernel": {Version: "1.0.0", Image: "example.com/kernel", Interrupt: &nodewrightv1alpha1.Interrupt{Type: nodewrightv1alpha1.InterruptReboot}},

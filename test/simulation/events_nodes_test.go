@@ -56,7 +56,7 @@ func (w *world) destroy(m *machine) {
 	w.checker.Note(m.name, "the Node is deleted")
 	w.erase(w.node(m))
 	m.report(promises.Dead, true)
-	w.remove(&coordinationv1.Lease{ObjectMeta: metav1.ObjectMeta{Namespace: fettlev1alpha1.LeaseNamespace, Name: m.name}})
+	w.remove(&coordinationv1.Lease{Namespace: fettlev1alpha1.LeaseNamespace, Name: m.name})
 	delete(w.machines, m.name)
 	w.cordoned.Delete(m.name)
 	w.runWorkloads()

@@ -48,8 +48,8 @@ func (w *world) showState(d dice, key, working, done string) {
 func (w *world) takePeerLease(d dice) {
 	m := w.anyMachine(d)
 	lease := &coordinationv1.Lease{
-		ObjectMeta: metav1.ObjectMeta{Namespace: promises.PeerLeaseNamespace, Name: "node-" + m.name},
-		Spec:       coordinationv1.LeaseSpec{HolderIdentity: new("medik8s"), RenewTime: new(metav1.NowMicro()), LeaseDurationSeconds: new(int32(1e7))},
+		Namespace: promises.PeerLeaseNamespace, Name: "node-" + m.name,
+		Spec: coordinationv1.LeaseSpec{HolderIdentity: new("medik8s"), RenewTime: new(metav1.NowMicro()), LeaseDurationSeconds: new(int32(1e7))},
 	}
 	if w.Create(w.t.Context(), lease) != nil {
 		return

@@ -4,15 +4,13 @@ import (
 	"fmt"
 	"strings"
 
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/test/simulation/promises"
 )
 
 var (
-	fleetPolicy  = &fettlev1alpha1.FleetPolicy{ObjectMeta: metav1.ObjectMeta{Name: fettlev1alpha1.FleetPolicyName}}
-	repairPolicy = &fettlev1alpha1.RepairPolicy{ObjectMeta: metav1.ObjectMeta{Name: "repair"}}
+	fleetPolicy  = &fettlev1alpha1.FleetPolicy{Name: fettlev1alpha1.FleetPolicyName}
+	repairPolicy = &fettlev1alpha1.RepairPolicy{Name: "repair"}
 )
 
 func (w *world) createPolicies(d dice) {

@@ -5,8 +5,6 @@ import (
 	"strconv"
 	"time"
 
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
 	"github.com/fettle-dev/fettle/test/simulation/promises"
 )
@@ -50,7 +48,7 @@ type rollout struct {
 func (r *rollout) version() string { return fmt.Sprintf("%d.0%s", r.major, r.effect) }
 
 func (r *rollout) object() *nodewrightv1alpha1.NodeWright {
-	return &nodewrightv1alpha1.NodeWright{ObjectMeta: metav1.ObjectMeta{Name: r.name}}
+	return &nodewrightv1alpha1.NodeWright{Name: r.name}
 }
 
 // carefulPace rolls out to one node at a time, and halts at the first failure.

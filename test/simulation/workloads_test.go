@@ -102,12 +102,10 @@ func (w *world) schedulePod(l workload) {
 
 func (w *world) startPod(l workload, node string) {
 	pod := &corev1.Pod{
-		ObjectMeta: metav1.ObjectMeta{
-			Namespace: l.namespace, Name: w.newName(l.app), Labels: map[string]string{"app": l.app},
-			OwnerReferences: []metav1.OwnerReference{{APIVersion: "apps/v1", Kind: l.ownerKind, Name: l.app, UID: types.UID(l.app), Controller: new(true)}},
-		},
-		Spec:   corev1.PodSpec{NodeName: node, TerminationGracePeriodSeconds: new(int64(45))},
-		Status: corev1.PodStatus{Phase: corev1.PodRunning, Conditions: []corev1.PodCondition{{Type: corev1.PodReady, Status: corev1.ConditionTrue}}},
+		Namespace: l.namespace, Name: w.newName(l.app), Labels: map[string]string{"app": l.app},
+		OwnerReferences: []metav1.OwnerReference{{APIVersion: "apps/v1", Kind: l.ownerKind, Name: l.app, UID: types.UID(l.app), Controller: new(true)}},
+		Spec:            corev1.PodSpec{NodeName: node, TerminationGracePeriodSeconds: new(int64(45))},
+		Status:          corev1.PodStatus{Phase: corev1.PodRunning, Conditions: []corev1.PodCondition{{Type: corev1.PodReady, Status: corev1.ConditionTrue}}},
 	}
 	if l.ownerKind == "ReplicaSet" {
 		pod.Labels[appsv1.DefaultDeploymentUniqueLabelKey] = "5d8f"

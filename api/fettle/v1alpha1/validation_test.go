@@ -38,12 +38,12 @@ func newClient(t *testing.T) client.Client {
 func TestHostSchema(t *testing.T) {
 	ctx := t.Context()
 	c := newClient(t)
-	host := &v1alpha1.Host{ObjectMeta: metav1.ObjectMeta{Name: "one"}, Spec: v1alpha1.HostSpec{NodeUID: "a"}}
+	host := &v1alpha1.Host{Name: "one", Spec: v1alpha1.HostSpec{NodeUID: "a"}}
 	if err := c.Create(ctx, host); err != nil {
 		t.Fatal(err)
 	}
 
-	if err := c.Create(ctx, &v1alpha1.Host{ObjectMeta: metav1.ObjectMeta{Name: "two"}}); !errorContains(err, "nodeUID must not be empty") {
+	if err := c.Create(ctx, &v1alpha1.Host{Name: "two"}); !errorContains(err, "nodeUID must not be empty") {
 		t.Errorf("create Host without nodeUID: got %v, want a validation error", err)
 	}
 	moved := host.DeepCopy()
@@ -118,8 +118,8 @@ func TestFleetPolicySchema(t *testing.T) {
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			policy := &v1alpha1.FleetPolicy{
-				ObjectMeta: metav1.ObjectMeta{Name: v1alpha1.FleetPolicyName},
-				Spec:       v1alpha1.FleetPolicySpec{Silence: &v1alpha1.SilencePolicy{Override: &v1alpha1.SilenceOverride{Verdict: "Normal", Until: until, Reason: "test"}}},
+				Name: v1alpha1.FleetPolicyName,
+				Spec: v1alpha1.FleetPolicySpec{Silence: &v1alpha1.SilencePolicy{Override: &v1alpha1.SilenceOverride{Verdict: "Normal", Until: until, Reason: "test"}}},
 			}
 			tc.edit(policy)
 			err := c.Create(ctx, policy, client.DryRunAll)
@@ -165,13 +165,13 @@ func TestWorkSchema(t *testing.T) {
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			tc.spec.NodeWright = "gpu"
-			err := c.Create(ctx, &v1alpha1.Operation{ObjectMeta: metav1.ObjectMeta{Name: "o"}, Spec: tc.spec}, client.DryRunAll)
+			err := c.Create(ctx, &v1alpha1.Operation{Name: "o", Spec: tc.spec}, client.DryRunAll)
 			if tc.wantErr == "" && err != nil || tc.wantErr != "" && !errorContains(err, tc.wantErr) {
 				t.Errorf("got error %v, want %q", err, tc.wantErr)
 			}
 		})
 	}
-	operation := &v1alpha1.Operation{ObjectMeta: metav1.ObjectMeta{Name: "o"}, Spec: v1alpha1.OperationSpec{Action: "Reset", NodeWright: "gpu"}}
+	operation := &v1alpha1.Operation{Name: "o", Spec: v1alpha1.OperationSpec{Action: "Reset", NodeWright: "gpu"}}
 	if err := c.Create(ctx, operation); err != nil {
 		t.Fatal(err)
 	}
@@ -185,7 +185,7 @@ func TestWorkSchema(t *testing.T) {
 		// A HostWork does not include the configMap that these configInterrupts refer to.
 		Spec: nodewrightv1alpha1.Package{Version: "1.2.3", Image: "x", ConfigInterrupts: map[string]nodewrightv1alpha1.Interrupt{"*.conf": {Type: "reboot"}}},
 	}}}
-	work := &v1alpha1.HostWork{ObjectMeta: metav1.ObjectMeta{Name: "n"}, Spec: v1alpha1.HostWorkSpec{NodeUID: "u", FormatVersion: v1alpha1.HostWorkFormat, Work: []v1alpha1.PlannedWork{plan}}}
+	work := &v1alpha1.HostWork{Name: "n", Spec: v1alpha1.HostWorkSpec{NodeUID: "u", FormatVersion: v1alpha1.HostWorkFormat, Work: []v1alpha1.PlannedWork{plan}}}
 	if err := c.Create(ctx, work); err != nil {
 		t.Fatal(err)
 	}
@@ -205,7 +205,7 @@ func TestWorkSchema(t *testing.T) {
 			t.Errorf("%s: got error %v, want %q", name, err, tc.wantErr)
 		}
 	}
-	if err := c.Create(ctx, &v1alpha1.HostWork{ObjectMeta: metav1.ObjectMeta{Name: "m"}, Spec: v1alpha1.HostWorkSpec{FormatVersion: 1}}, client.DryRunAll); !errorContains(err, "nodeUID must not be empty") {
+	if err := c.Create(ctx, &v1alpha1.HostWork{Name: "m", Spec: v1alpha1.HostWorkSpec{FormatVersion: 1}}, client.DryRunAll); !errorContains(err, "nodeUID must not be empty") {
 		t.Errorf("create HostWork without nodeUID: got %v, want a validation error", err)
 	}
 }

@@ -22,7 +22,7 @@ type rule = v1alpha1.NodeReadinessRule
 // valid returns a rule that the API server accepts.
 func valid() *rule {
 	return &rule{
-		ObjectMeta: metav1.ObjectMeta{GenerateName: "rule-"},
+		GenerateName: "rule-",
 		Spec: v1alpha1.NodeReadinessRuleSpec{
 			Conditions:      []v1alpha1.ConditionRequirement{{Type: "example.com/Network", RequiredStatus: "True"}},
 			EnforcementMode: v1alpha1.EnforcementModeContinuous,

@@ -161,7 +161,7 @@ func TestStepOutputIsEscaped(t *testing.T) {
 func TestEscapedYAMLKeepsItsValues(t *testing.T) {
 	for _, value := range []string{hostile, "title \u202e"} {
 		var status, check bytes.Buffer
-		if err := writeStatusYAML(text.NewWriter(&status), statusResult{Status: api.Status{Agent: api.Agent{Node: value}}}); err != nil {
+		if err := writeStatusYAML(text.NewWriter(&status), statusResult{Agent: api.Agent{Node: value}}); err != nil {
 			t.Fatal(err)
 		}
 		if err := writeYAML(text.NewWriter(&check), checkReport{Node: value}); err != nil {

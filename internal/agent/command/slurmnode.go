@@ -39,10 +39,7 @@ func parseSlurmNode(shown string) slurmNode {
 		value, _, _ := strings.Cut(rest, end)
 		return value
 	}
-	reason := between("\n   Reason=", "\n")
-	if stamp := strings.LastIndex(reason, " ["); stamp >= 0 { // [USER@TIME]
-		reason = reason[:stamp]
-	}
+	reason, _, _ := strings.CutLast(between("\n   Reason=", "\n"), " [") // [USER@TIME] follows
 	return slurmNode{name: between("NodeName=", " "), state: slurmShortFlags.Replace(between("\n   State=", " ")), reason: reason}
 }
 

@@ -63,8 +63,8 @@ func reportOf(v health.Verdict, reason, message string) health.Report {
 		Decided: true, Counts: counts, Summary: summary,
 		Conditions: []health.Condition{{Type: "fettle.dev/NetworkReady", Status: status, Reason: reason, Message: message}},
 		Checks: []health.CheckState{
-			{Name: "root-filesystem", Result: health.Result{Verdict: health.OK, Reason: "OK"}, Since: at},
-			{Name: "cni-config", Result: health.Result{Verdict: v, Reason: reason, Message: message}, Since: at},
+			{Name: "root-filesystem", Verdict: health.OK, Reason: "OK", Since: at},
+			{Name: "cni-config", Verdict: v, Reason: reason, Message: message, Since: at},
 		},
 	}
 }

@@ -92,8 +92,8 @@ a: 1
 // Users should be able to fix a file in one pass.
 func TestAllErrorsAreReportedAtOnce(t *testing.T) {
 	_, err := config.Parse("f.yaml", []byte(fileWithAllErrors), catalogue.Kinds())
-	var errs strictyaml.Errors
-	if !errors.As(err, &errs) {
+	errs, ok := errors.AsType[strictyaml.Errors](err)
+	if !ok {
 		t.Fatal(err)
 	}
 	byLine := map[int][]string{}

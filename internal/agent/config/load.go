@@ -94,8 +94,8 @@ func (s Source) parseWithoutInvalid(content []byte) (Config, Source, error) {
 	filtered.overrides.ignored = map[string]bool{}
 	for {
 		c, err := filtered.Parse(content)
-		var errs strictyaml.Errors
-		if !errors.As(err, &errs) {
+		errs, ok := errors.AsType[strictyaml.Errors](err)
+		if !ok {
 			return c, filtered, err
 		}
 		before := len(filtered.overrides.ignored)
@@ -153,8 +153,7 @@ func Parse(path string, content []byte, kinds []probes.Kind) (Config, error) {
 func parseForAllProfiles(path string, content []byte, kinds []probes.Kind) (Config, error) {
 	doc := parseDocument(path, content)
 	result, err := buildAll(doc, overrideSet{}, kinds) // validates each overlay on a generic host
-	var errs strictyaml.Errors
-	errors.As(err, &errs)
+	errs, _ := errors.AsType[strictyaml.Errors](err)
 	validate := func(at int, name string) buildResult {
 		result, err := build(doc, overrideSet{forcedOverlay: &at, detect: func(string) string { return name }}, kinds)
 		errs = appendNewErrors(errs, err)

@@ -159,8 +159,8 @@ func (o overrideSet) selectOverlay(c *Config, all []NodeOverlay) OverlaySelectio
 
 // validateOverlays builds the configuration with each inactive overlay and adds the resulting errors to err.
 func validateOverlays(overrides overrideSet, result buildResult, err error, build func(overrideSet) error) error {
-	var errs strictyaml.Errors
-	if err != nil && !errors.As(err, &errs) {
+	errs, ok := errors.AsType[strictyaml.Errors](err)
+	if err != nil && !ok {
 		return err
 	}
 	for i := range result.config.OverlaySelection.Overlays {
@@ -179,8 +179,7 @@ func validateOverlays(overrides overrideSet, result buildResult, err error, buil
 
 // appendNewErrors appends the validation errors in err that errs does not contain yet.
 func appendNewErrors(errs strictyaml.Errors, err error) strictyaml.Errors {
-	var more strictyaml.Errors
-	errors.As(err, &more)
+	more, _ := errors.AsType[strictyaml.Errors](err)
 	for _, f := range more {
 		if !slices.Contains(errs, f) {
 			errs = append(errs, f)

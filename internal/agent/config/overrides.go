@@ -120,7 +120,7 @@ func newOverrideSet(flags *pflag.FlagSet) overrideSet {
 }
 
 func (o overrideSet) configPath() (path string, explicit bool) {
-	path, source := o.layers([]key{{Setting: strictyaml.Setting{Path: configFlag}, flag: configFlag}}).get(configFlag)
+	path, source := o.layers([]key{{Path: configFlag, flag: configFlag}}).get(configFlag)
 	if source == "" {
 		return DefaultPath, false
 	}

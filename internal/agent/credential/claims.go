@@ -84,10 +84,8 @@ func ReadClaims(token string) (Claims, error) {
 	}
 	k := p.Kubernetes
 	return Claims{
-		Holder: Holder{
-			Namespace: k.Namespace, ServiceAccount: k.ServiceAccount.Name, ServiceAccountUID: k.ServiceAccount.UID,
-			Node: k.Node.Name, NodeUID: k.Node.UID,
-		},
+		Namespace: k.Namespace, ServiceAccount: k.ServiceAccount.Name, ServiceAccountUID: k.ServiceAccount.UID,
+		Node: k.Node.Name, NodeUID: k.Node.UID,
 		Pod: k.Pod.Name, IssuedAt: numericDate(p.IssuedAt), Expires: numericDate(p.Expires),
 	}, nil
 }

@@ -16,7 +16,7 @@ var issued = time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
 // claimsValidFor returns the claims of a token with lifetime d.
 func claimsValidFor(d time.Duration) Claims {
 	return Claims{
-		Holder:   Holder{Namespace: "fettle-system", ServiceAccount: "nodeagent", ServiceAccountUID: "s", Node: "n", NodeUID: "u"},
+		Namespace: "fettle-system", ServiceAccount: "nodeagent", ServiceAccountUID: "s", Node: "n", NodeUID: "u",
 		IssuedAt: issued, Expires: issued.Add(d),
 	}
 }

@@ -51,7 +51,7 @@ func newFixture(t *testing.T) *fixture {
 	c := planes.ForTest(t)
 	admin, err := kubernetes.NewForConfig(c.Config())
 	must.NoError(t, err)
-	node, err := admin.CoreV1().Nodes().Create(t.Context(), &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "bare"}}, metav1.CreateOptions{})
+	node, err := admin.CoreV1().Nodes().Create(t.Context(), &corev1.Node{Name: "bare"}, metav1.CreateOptions{})
 	must.NoError(t, err)
 	text, err := os.ReadFile(filepath.Join(c.Dir(), "pki", "sa.key"))
 	must.NoError(t, err)

@@ -69,7 +69,7 @@ func describe(system fettlev1alpha1.HostSystem, parts []part) *fettlev1alpha1.Ho
 func describeDisks(disks []inventory.Disk) []fettlev1alpha1.DeviceGroup {
 	var all []part
 	for _, d := range disks {
-		p := part{Kind: kindDisk, Model: d.Model, HostDevice: fettlev1alpha1.HostDevice{Address: d.Address, Name: d.Name, Slot: d.Slot, Serial: d.Serial}}
+		p := part{Kind: kindDisk, Model: d.Model, Address: d.Address, Name: d.Name, Slot: d.Slot, Serial: d.Serial}
 		if d.Failure == inventory.Vanished {
 			p.State = fettlev1alpha1.DeviceMissing
 		}

@@ -42,7 +42,7 @@ func TestStateWithoutHostAppliesToItsModel(t *testing.T) {
 		testTracker(t, func(h *trackedHost) {
 			h.stateDir = h.t.TempDir()
 			file := filepath.Join(h.stateDir, StateFile)
-			gpu := part{Kind: kindGPU, HostDevice: fettlev1alpha1.HostDevice{Address: "0000:10:00.0"}}
+			gpu := part{Kind: kindGPU, Address: "0000:10:00.0"}
 			must.NoError(h.t, statefile.Write(file, stateFormat, state{Model: "GPU Server", Parts: []part{gpu}}))
 			h.SetSystem(model, "S1234567")
 			h.restart()

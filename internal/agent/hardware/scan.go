@@ -126,8 +126,7 @@ func (s *scanner) readFunction(address string, slots pcislots.Names) *function {
 }
 
 func (s *scanner) newPart(of kind, address string) part {
-	p := part{Kind: of}
-	p.Address = address
+	p := part{Kind: of, Address: address}
 	if f := s.functions[address]; f != nil {
 		p.PCIID = f.pciID
 		p.Slot = f.slot

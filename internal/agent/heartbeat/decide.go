@@ -112,7 +112,7 @@ type Owner struct {
 // the Lease is garbage-collected with the Node. If last is nil, it returns a new Lease. Other owners, labels and
 // annotations are kept.
 func renewed(last *coordinationv1.Lease, namespace, holder string, node Owner, interval, duration time.Duration, now time.Time) *coordinationv1.Lease {
-	next := &coordinationv1.Lease{ObjectMeta: metav1.ObjectMeta{Namespace: namespace, Name: node.Name}}
+	next := &coordinationv1.Lease{Namespace: namespace, Name: node.Name}
 	if last != nil {
 		next = last.DeepCopy()
 	}

@@ -31,7 +31,7 @@ func TestOnARealAPIServer(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	node, err := admin.CoreV1().Nodes().Create(t.Context(), &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "n"}}, metav1.CreateOptions{})
+	node, err := admin.CoreV1().Nodes().Create(t.Context(), &corev1.Node{Name: "n"}, metav1.CreateOptions{})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -84,7 +84,7 @@ func TestOnARealAPIServer(t *testing.T) {
 		}
 	})
 	t.Run("token is issued as requested", func(t *testing.T) {
-		account := &corev1.ServiceAccount{ObjectMeta: metav1.ObjectMeta{Name: "issued"}}
+		account := &corev1.ServiceAccount{Name: "issued"}
 		if _, err := admin.CoreV1().ServiceAccounts("default").Create(t.Context(), account, metav1.CreateOptions{}); err != nil {
 			t.Fatal(err)
 		}
@@ -124,7 +124,7 @@ func TestOnARealAPIServer(t *testing.T) {
 		}
 	})
 	t.Run("falls back between the kubelet's address and the service address", func(t *testing.T) {
-		account := &corev1.ServiceAccount{ObjectMeta: metav1.ObjectMeta{Name: "agent"}}
+		account := &corev1.ServiceAccount{Name: "agent"}
 		if _, err := admin.CoreV1().ServiceAccounts("default").Create(t.Context(), account, metav1.CreateOptions{}); err != nil {
 			t.Fatal(err)
 		}

@@ -107,7 +107,7 @@ func TestTokenFileIsNamedPipe(t *testing.T) {
 	if err := syscall.Mkfifo(path, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	config := withFileToken(&rest.Config{Host: s.URL, BearerTokenFile: path, TLSClientConfig: rest.TLSClientConfig{Insecure: true}})
+	config := withFileToken(&rest.Config{Host: s.URL, BearerTokenFile: path, Insecure: true})
 	client, err := New(config, Settings{UserAgent: "test", CallTimeout: probeTimeout, CallsPerSecond: 5, Burst: 5})
 	if err != nil {
 		t.Fatal(err)

@@ -118,7 +118,7 @@ func (s Source) inCluster() ([]Candidate, error) {
 				Host:            c.Server,
 				BearerToken:     token,
 				BearerTokenFile: s.tokenFile(),
-				TLSClientConfig: rest.TLSClientConfig{CAData: authority, ServerName: c.TLSServerName},
+				CAData:          authority, ServerName: c.TLSServerName,
 			},
 			Origin:      origin,
 			Fingerprint: fingerprint([]byte(c.Server), []byte(c.TLSServerName), authority),

@@ -5,8 +5,8 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"uuid"
 
-	"github.com/google/uuid"
 	authenticationv1 "k8s.io/api/authentication/v1"
 	authorizationv1 "k8s.io/api/authorization/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
@@ -147,7 +147,7 @@ func (a preflightClient) tryLease(ctx context.Context, name string) error {
 // mayRemoveLease uses a SelfSubjectAccessReview, because there may be no Lease to delete in a dry run.
 func (a preflightClient) mayRemoveLease(ctx context.Context, name string) error {
 	text, err := json.Marshal(authorizationv1.SelfSubjectAccessReview{
-		TypeMeta: metav1.TypeMeta{APIVersion: authorizationv1.SchemeGroupVersion.String(), Kind: "SelfSubjectAccessReview"},
+		APIVersion: authorizationv1.SchemeGroupVersion.String(), Kind: "SelfSubjectAccessReview",
 		Spec: authorizationv1.SelfSubjectAccessReviewSpec{ResourceAttributes: &authorizationv1.ResourceAttributes{
 			Namespace: fettlev1alpha1.LeaseNamespace, Verb: "delete", Group: "coordination.k8s.io", Resource: "leases", Name: name,
 		}},
@@ -218,7 +218,7 @@ func (a preflightClient) tryConditions(ctx context.Context, name string, uid typ
 
 func (a preflightClient) tryEvent(ctx context.Context, name string, uid types.UID) error {
 	return a.create(ctx, eventsPath, map[string]any{
-		"apiVersion": "events.k8s.io/v1", "kind": "Event", "metadata": map[string]string{"name": name + "." + uuid.NewString()}, "eventTime": metav1.NowMicro(),
+		"apiVersion": "events.k8s.io/v1", "kind": "Event", "metadata": map[string]string{"name": name + "." + uuid.New().String()}, "eventTime": metav1.NowMicro(),
 		"reportingController": "fettle.dev/nodeagent", "reportingInstance": name, "type": "Normal", "reason": "Preflight", "action": "Preflight",
 		"regarding": map[string]any{"apiVersion": "v1", "kind": "Node", "name": name, "uid": uid},
 	})

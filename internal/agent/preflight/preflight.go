@@ -7,8 +7,7 @@ import (
 	"log/slog"
 	"strings"
 	"time"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	"github.com/fettle-dev/fettle/internal/agent/config"
 	"github.com/fettle-dev/fettle/internal/host/hostfs"
@@ -126,7 +125,7 @@ func checkSystemd(ctx context.Context, o Options, host *hostfs.Root) []Finding {
 	}
 	reachable.OK, reachable.Detail = true, "reachable at "+systemd.SocketOf(host, o.Getenv)
 
-	result, err := bus.Try(ctx, "fettle-preflight-"+uuid.NewString()+".service", "/bin/true")
+	result, err := bus.Try(ctx, "fettle-preflight-"+uuid.New().String()+".service", "/bin/true")
 	switch {
 	case err != nil:
 		unit.Detail = err.Error()

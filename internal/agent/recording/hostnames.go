@@ -36,14 +36,14 @@ func mountIn(line string) (fsType, source string) {
 // serversOf returns the servers in a mount's source. labels covers URLs and SMB shares.
 func serversOf(fsType, source string) (servers []string) {
 	list, _, hasPath := strings.Cut(source, "/")
-	switch colon := strings.LastIndex(list, ":"); {
+	switch beforeColon, _, hasColon := strings.CutLast(list, ":"); {
 	case strings.Contains(source, "://"):
 		return nil
 	case fsType == "wekafs" && hasPath:
-	case colon < 0:
+	case !hasColon:
 		return nil
 	default:
-		list = list[:colon]
+		list = beforeColon
 	}
 	for name := range strings.FieldsFuncSeq(list, func(r rune) bool { return strings.ContainsRune(",:[]", r) }) {
 		if fsType == "lustre" { // host@network

@@ -123,7 +123,7 @@ func withEventQueue(t *testing.T, test func(t *testing.T, q *eventFixture)) {
 }
 
 func state(verdict health.Verdict, reason string) health.CheckState {
-	return health.CheckState{Name: "net", Result: health.Result{Verdict: verdict, Reason: reason, Message: "no file"}}
+	return health.CheckState{Name: "net", Verdict: verdict, Reason: reason, Message: "no file"}
 }
 
 var (

@@ -20,8 +20,8 @@ func healthyReport(since time.Time) health.Report {
 		Decided:    true,
 		Conditions: []health.Condition{{Type: "b", Status: health.StatusTrue}, {Type: "a", Status: health.StatusTrue}},
 		Checks: []health.CheckState{
-			{Name: "x", Result: health.Result{Verdict: health.OK, Reason: "OK"}, Since: since},
-			{Name: "y", Result: health.Result{Verdict: health.NotApplicable, Reason: "NotApplicable"}, Since: since},
+			{Name: "x", Verdict: health.OK, Reason: "OK", Since: since},
+			{Name: "y", Verdict: health.NotApplicable, Reason: "NotApplicable", Since: since},
 		},
 		Counts:  health.Counts{OK: 1, NotApplicable: 1},
 		Summary: health.Summary{Verdict: health.OK, Since: since},
@@ -78,8 +78,8 @@ func TestHostStatus(t *testing.T) {
 	t.Run("worst check first, with API status names", func(t *testing.T) {
 		r := healthyReport(before)
 		r.Checks = append(r.Checks,
-			health.CheckState{Name: "d", Result: health.Result{Verdict: health.Degraded, Reason: "SpaceLow", Message: "low"}, Since: before},
-			health.CheckState{Name: "f", Result: health.Result{Verdict: health.Fatal, Reason: "Gone", Message: "gone"}, Since: before},
+			health.CheckState{Name: "d", Verdict: health.Degraded, Reason: "SpaceLow", Message: "low", Since: before},
+			health.CheckState{Name: "f", Verdict: health.Fatal, Reason: "Gone", Message: "gone", Since: before},
 		)
 		r.Summary = health.Summary{Verdict: health.Fatal, Reason: "Gone", Since: before}
 		h := HostStatus(fettlev1alpha1.HostStatus{}, agentOne, reachable, r, now).Health
@@ -106,8 +106,8 @@ func TestHostStatusSizeIsLimited(t *testing.T) {
 	r := health.Report{Decided: true, Summary: health.Summary{Verdict: health.Fatal, Reason: "R", Since: before}}
 	for i := range 500 {
 		r.Checks = append(r.Checks, health.CheckState{
-			Name:   fmt.Sprintf("check-with-a-rather-long-name-%03d", i),
-			Result: health.Result{Verdict: health.Fatal, Reason: "SomethingIsVeryWrong", Message: strings.Repeat("ü", 2000)}, Since: before,
+			Name:    fmt.Sprintf("check-with-a-rather-long-name-%03d", i),
+			Verdict: health.Fatal, Reason: "SomethingIsVeryWrong", Message: strings.Repeat("ü", 2000), Since: before,
 		})
 	}
 	for _, n := range []int{1, 10, 500} {

@@ -47,7 +47,7 @@ func (s *watchedHost) store(status fettlev1alpha1.HostStatus) {
 
 // runHealthyReporter runs the reporter of a healthy node whose Host has an existing status.
 func runHealthyReporter(t *testing.T, existing fettlev1alpha1.HostStatus) *watchedHost {
-	s := &watchedHost{strictServer: strictServer{node: kubeclient.Node{Name: "n", UID: "u"}, nodePrefixes: []string{""}}}
+	s := &watchedHost{node: kubeclient.Node{Name: "n", UID: "u"}, nodePrefixes: []string{""}}
 	s.reporter = New(s, Options{Node: "n", Agent: agentOne, Lease: func() Lease { return Held }, OnNodeSuspect: func() {}, Log: slog.New(slog.DiscardHandler)})
 	s.store(existing)
 	s.reporter.SetRuntime(Runtime{Reachable: true})

@@ -15,7 +15,6 @@ import (
 	"time"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
@@ -315,7 +314,7 @@ func runReporter(t *testing.T, s *strictServer) (r *Reporter, notified *atomic.I
 		Node: "n", Lease: func() Lease { return Held }, OnNodeSuspect: func() {}, OnRejectionsChanged: func() { notified.Add(1) }, Log: slog.New(slog.DiscardHandler),
 	})
 	r.SetRuntime(Runtime{Reachable: true})
-	r.SetHost(&fettlev1alpha1.Host{ObjectMeta: metav1.ObjectMeta{UID: "h"}, Spec: fettlev1alpha1.HostSpec{NodeUID: "u"}})
+	r.SetHost(&fettlev1alpha1.Host{UID: "h", Spec: fettlev1alpha1.HostSpec{NodeUID: "u"}})
 	ctx, end := context.WithCancel(t.Context())
 	done := make(chan struct{})
 	go func() { r.Run(ctx); close(done) }()

@@ -10,7 +10,6 @@ import (
 	"time"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"pgregory.net/rapid"
 
@@ -146,7 +145,7 @@ func runWithFakeHeartbeat(t *testing.T, s *faultyServer, hostExists bool) *Repor
 	})
 	r.SetRuntime(Runtime{Reachable: true})
 	if hostExists {
-		r.SetHost(&fettlev1alpha1.Host{ObjectMeta: metav1.ObjectMeta{UID: "h"}, Spec: fettlev1alpha1.HostSpec{NodeUID: "u"}})
+		r.SetHost(&fettlev1alpha1.Host{UID: "h", Spec: fettlev1alpha1.HostSpec{NodeUID: "u"}})
 	}
 	ctx, end := context.WithCancel(t.Context())
 	done := make(chan struct{})

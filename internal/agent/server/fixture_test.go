@@ -93,8 +93,8 @@ func brokenNetwork() health.Report {
 			{Type: "fettle.dev/StorageReady", Status: health.StatusTrue, Reason: "OK"},
 		},
 		Checks: []health.CheckState{
-			{Name: "cni-config", Result: health.Result{Verdict: health.Fatal, Reason: "CNIConfigMissing", Message: "no file"}, Since: noon.Add(time.Second)},
-			{Name: "root-filesystem", Result: health.Result{Verdict: health.OK, Reason: "OK"}, Since: noon, DryRun: true},
+			{Name: "cni-config", Verdict: health.Fatal, Reason: "CNIConfigMissing", Message: "no file", Since: noon.Add(time.Second)},
+			{Name: "root-filesystem", Verdict: health.OK, Reason: "OK", Since: noon, DryRun: true},
 		},
 		Counts:  health.Counts{OK: 1, Fatal: 1},
 		Summary: health.Summary{Verdict: health.Fatal, Reason: "CNIConfigMissing", Since: noon.Add(time.Second)},

@@ -198,7 +198,7 @@ func TestHealthStoreCountsTransitions(t *testing.T) {
 	b := NewHealthStore()
 	b.SetChecks([]health.Check{{Name: "a", Condition: "X"}, {Name: "b", Condition: "Y"}})
 	report := func(v health.Verdict) {
-		b.SetReport(health.Report{Checks: []health.CheckState{{Name: "a", Result: health.Result{Verdict: v}}}})
+		b.SetReport(health.Report{Checks: []health.CheckState{{Name: "a", Verdict: v}}})
 	}
 	report(health.Unknown)
 	report(health.Unknown)

@@ -56,8 +56,8 @@ func TestUnready(t *testing.T) {
 			name: "pending check",
 			make: func(_ *fakeSource, b *HealthStore) {
 				b.SetReport(health.Report{Checks: []health.CheckState{
-					{Name: "cni-config", Result: health.Result{Verdict: health.Unknown, Reason: health.ReasonPending}},
-					{Name: "root-filesystem", Result: health.Result{Verdict: health.OK, Reason: health.ReasonOK}},
+					{Name: "cni-config", Verdict: health.Unknown, Reason: health.ReasonPending},
+					{Name: "root-filesystem", Verdict: health.OK, Reason: health.ReasonOK},
 				}})
 			},
 			want: []string{"waiting for check results: cni-config"},

@@ -17,7 +17,7 @@ import (
 func report(verdicts map[string]health.Verdict) health.Report {
 	r := health.Report{Decided: true}
 	for name, v := range verdicts {
-		c := health.CheckState{Name: name, Result: health.Result{Verdict: v, Reason: "Because"}}
+		c := health.CheckState{Name: name, Verdict: v, Reason: "Because"}
 		if v == "" {
 			r.Decided = false
 			c.Verdict, c.Reason = health.Unknown, health.ReasonPending

@@ -30,10 +30,10 @@ func TestInterruptWaitsForItsStatusForALimitedTime(t *testing.T) {
 
 func TestFailingOmitsPassingAndDryRunChecks(t *testing.T) {
 	got := failing(health.Report{Checks: []health.CheckState{
-		{Name: "fine", Result: health.Result{Verdict: health.OK}},
-		{Name: "clock", Result: health.Result{Verdict: health.Degraded, Reason: "Drift"}},
-		{Name: "trial", Result: health.Result{Verdict: health.Fatal}, DryRun: true},
-		{Name: "xid", Result: health.Result{Verdict: health.Fatal, Reason: "Xid"}},
+		{Name: "fine", Verdict: health.OK},
+		{Name: "clock", Verdict: health.Degraded, Reason: "Drift"},
+		{Name: "trial", Verdict: health.Fatal, DryRun: true},
+		{Name: "xid", Verdict: health.Fatal, Reason: "Xid"},
 	}})
 	if want := []fettlev1alpha1.FailingCheck{{Check: "xid", Status: "fatal", Reason: "Xid"}, {Check: "clock", Status: "degraded", Reason: "Drift"}}; !slices.Equal(got, want) {
 		t.Errorf("got %v, want %v", got, want)

@@ -205,11 +205,9 @@ func (s *runnerEnv) openRunner() error {
 	}
 	o := s.w.o
 	opened, err := runner.New(runner.Options{
-		Environment: execute.Environment{
-			Host: o.Host, Units: o.Systemd, StateDir: o.Config.StateDir, Root: o.Config.PackageRoot, Logs: o.Config.LogRoot,
-			Registry: newRegistry(o.Config.Images, o.Host, o.Systemd, o.Version, s.cache), Boot: o.Boot, Uptime: uptime, Log: o.Log,
-			Reserve: int64(o.Config.Images.Reserve), WatchedDirs: func() []string { return WatchedDirs(o.Config.Images, o.Host) },
-		},
+		Host: o.Host, Units: o.Systemd, StateDir: o.Config.StateDir, Root: o.Config.PackageRoot, Logs: o.Config.LogRoot,
+		Registry: newRegistry(o.Config.Images, o.Host, o.Systemd, o.Version, s.cache), Boot: o.Boot, Uptime: uptime, Log: o.Log,
+		Reserve: int64(o.Config.Images.Reserve), WatchedDirs: func() []string { return WatchedDirs(o.Config.Images, o.Host) },
 		OnChange: func(string) { s.w.trigger() }, BeforeInterrupt: s.beforeInterrupt, OnTaskEnd: s.w.counts.record, OnTaskStart: o.OnTaskStart,
 		BeforeReboot: s.w.beforeReboot, IgnoreInhibitors: o.Config.IgnoreInhibitors, ReapplyOnReboot: o.Config.ReapplyOnReboot,
 	})

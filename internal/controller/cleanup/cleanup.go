@@ -212,7 +212,7 @@ func removeFinalizer(ctx context.Context, c client.Client, kind schema.GroupVers
 }
 
 func metadata(kind schema.GroupVersionKind, namespace, name string) *metav1.PartialObjectMetadata {
-	object := &metav1.PartialObjectMetadata{ObjectMeta: metav1.ObjectMeta{Namespace: namespace, Name: name}}
+	object := &metav1.PartialObjectMetadata{Namespace: namespace, Name: name}
 	object.SetGroupVersionKind(kind)
 	return object
 }

@@ -21,12 +21,12 @@ var runtimeRequired = corev1.Taint{Key: "nodewright.nvidia.com", Value: "runtime
 func TestPlanRemovesOnlyOwnedMetadata(t *testing.T) {
 	foreignTaints := []corev1.Taint{{Key: "example.com/quarantine", Effect: "NoSchedule"}, {Key: "readiness.k8s.io/network", Effect: "NoExecute"}, runtimeRequired}
 	node := &corev1.Node{
-		ObjectMeta: metav1.ObjectMeta{Name: "n", Annotations: map[string]string{
+		Name: "n", Annotations: map[string]string{
 			taints.RecordAnnotation: `[{"key":"readiness.k8s.io/network","effect":"NoSchedule","rules":["u"]}]`, taints.EvaluatedByAnnotation: `["u"]`,
 			taints.TaintedForAnnotation:              `{"network":[{"reason":"AgentSilent"}]}`,
 			racks.Annotation:                         "rack=a",
 			"readiness.k8s.io/bootstrap-completed-u": "{}",
-		}},
+		},
 		Spec: corev1.NodeSpec{Taints: append([]corev1.Taint{{Key: "readiness.k8s.io/network", Effect: "NoSchedule"}}, foreignTaints...)},
 	}
 	for _, name := range []corev1.NodeConditionType{"Ready", "fettle.dev/Healthy", "example.com/Rack", "example.com/Other", "nodewright.nvidia.com/tuning/NotReady"} {
@@ -62,7 +62,7 @@ func TestPlanUncordonsOnlyUnchangedOrVerifiedNodes(t *testing.T) {
 	}
 	packageAt := func(stage nodewrightv1alpha1.Stage, is nodewrightv1alpha1.State) func(state) {
 		return func(s state) {
-			s.progress.Packages = []fettlev1alpha1.PackageProgress{{PackageStatus: nodewrightv1alpha1.PackageStatus{Stage: stage, State: is}}}
+			s.progress.Packages = []fettlev1alpha1.PackageProgress{{Stage: stage, State: is}}
 		}
 	}
 	forRack := func(reason racks.Reason) func(state) {
@@ -95,9 +95,9 @@ func TestPlanUncordonsOnlyUnchangedOrVerifiedNodes(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			node := &corev1.Node{
-				ObjectMeta: metav1.ObjectMeta{Name: "n", UID: "u", Annotations: map[string]string{nodemeta.CordonRecord: "true", nodewrightv1alpha1.CordonAnnotation("tuning"): "true"}},
-				Spec:       corev1.NodeSpec{Unschedulable: true},
-				Status:     corev1.NodeStatus{Conditions: []corev1.NodeCondition{{Type: corev1.NodeReady, Status: corev1.ConditionTrue}}},
+				Name: "n", UID: "u", Annotations: map[string]string{nodemeta.CordonRecord: "true", nodewrightv1alpha1.CordonAnnotation("tuning"): "true"},
+				Spec:   corev1.NodeSpec{Unschedulable: true},
+				Status: corev1.NodeStatus{Conditions: []corev1.NodeCondition{{Type: corev1.NodeReady, Status: corev1.ConditionTrue}}},
 			}
 			admission := &fettlev1alpha1.Admission{Before: []fettlev1alpha1.ConditionBefore{{Type: "Ready", Status: "True"}}}
 			work := fettlev1alpha1.HostWork{
@@ -134,10 +134,10 @@ func TestPlanUncordonsAfterMaintenanceOnlyIfTheNodeIsFit(t *testing.T) {
 	} {
 		for _, foreign := range []bool{false, true} {
 			node := &corev1.Node{
-				ObjectMeta: metav1.ObjectMeta{Name: "n", UID: "u", Annotations: map[string]string{nodemeta.CordonRecord: "true", fettlev1alpha1.MaintenanceAnnotation: "m"}},
-				Spec:       corev1.NodeSpec{Unschedulable: true},
+				Name: "n", UID: "u", Annotations: map[string]string{nodemeta.CordonRecord: "true", fettlev1alpha1.MaintenanceAnnotation: "m"},
+				Spec: corev1.NodeSpec{Unschedulable: true},
 			}
-			m := maintenance{ObjectMeta: metav1.ObjectMeta{Name: "m"}, Status: fettlev1alpha1.MaintenanceStatus{
+			m := maintenance{Name: "m", Status: fettlev1alpha1.MaintenanceStatus{
 				NodeUID: "u", StartTime: now, Admission: &fettlev1alpha1.Admission{}, Attempts: []fettlev1alpha1.Attempt{{Action: fettlev1alpha1.StepReboot}},
 			}}
 			tc.change(&m)
@@ -151,13 +151,11 @@ func TestPlanUncordonsAfterMaintenanceOnlyIfTheNodeIsFit(t *testing.T) {
 
 func TestPlanRemovesOnlyOwnSignsOfMaintenance(t *testing.T) {
 	node := &corev1.Node{
-		ObjectMeta: metav1.ObjectMeta{
-			Labels: map[string]string{"added": "x", "replaced": "x", "edited": "theirs"},
-			Annotations: map[string]string{
-				"karpenter.sh/do-not-disrupt":   "true",
-				nodemeta.OptOutAnnotationRecord: `{"karpenter.sh/do-not-disrupt":{"set":"true"}}`,
-				nodemeta.OptOutRecord:           `{"added":{"set":"x"},"replaced":{"set":"x","was":"old"},"edited":{"set":"x"}}`,
-			},
+		Labels: map[string]string{"added": "x", "replaced": "x", "edited": "theirs"},
+		Annotations: map[string]string{
+			"karpenter.sh/do-not-disrupt":   "true",
+			nodemeta.OptOutAnnotationRecord: `{"karpenter.sh/do-not-disrupt":{"set":"true"}}`,
+			nodemeta.OptOutRecord:           `{"added":{"set":"x"},"replaced":{"set":"x","was":"old"},"edited":{"set":"x"}}`,
 		},
 		Status: corev1.NodeStatus{Conditions: []corev1.NodeCondition{
 			{Type: fettlev1alpha1.ConditionQuarantined, Status: "True"},
@@ -175,11 +173,11 @@ func TestPlanRemovesOnlyOwnSignsOfMaintenance(t *testing.T) {
 func TestPlanOfNewNodeWithoutCordon(t *testing.T) {
 	for key, wantCordon := range map[string]bool{runtimeRequired.Key: false, "readiness.k8s.io/network": true} {
 		node := &corev1.Node{
-			ObjectMeta: metav1.ObjectMeta{Name: "n", Annotations: map[string]string{
+			Name: "n", Annotations: map[string]string{
 				taints.RecordAnnotation: `[{"key":"readiness.k8s.io/network","effect":"NoSchedule","rules":["u"]}]`,
 				nodemeta.CordonRecord:   "taint:" + key, nodewrightv1alpha1.CordonAnnotation("tuning"): "true",
 				nodemeta.FirstServedAnnotation: "never:", "fettle.dev/startup-failure": "{}",
-			}},
+			},
 			Spec: corev1.NodeSpec{Taints: []corev1.Taint{{Key: key, Effect: "NoSchedule"}, {Key: nodemeta.FailedTaintKey, Effect: "NoSchedule"}}},
 		}
 		plan := planNode(node, nodeFacts{runtimeRequired: runtimeRequired})

@@ -283,10 +283,8 @@ func (q *Queue) write(ctx context.Context, e *entry, serial uint64) error {
 		series = &eventsv1.EventSeries{Count: e.count, LastObservedTime: metav1.NewMicroTime(e.last)}
 	}
 	return q.client.Create(ctx, &eventsv1.Event{
-		ObjectMeta: metav1.ObjectMeta{
-			Namespace: cmp.Or(e.Regarding.Namespace, metav1.NamespaceDefault),
-			Name:      e.name(serial),
-		},
+		Namespace:           cmp.Or(e.Regarding.Namespace, metav1.NamespaceDefault),
+		Name:                e.name(serial),
 		EventTime:           metav1.NewMicroTime(e.At),
 		Series:              series,
 		ReportingController: "fettle.dev/controller",

@@ -52,11 +52,9 @@ func (m *Creator) Ensure(ctx context.Context, c client.Client, node *corev1.Node
 		return cacheLag - now.Sub(last.at), nil
 	}
 	err := c.Create(ctx, &fettlev1alpha1.Host{
-		ObjectMeta: metav1.ObjectMeta{
-			Name:            node.Name,
-			OwnerReferences: []metav1.OwnerReference{{APIVersion: "v1", Kind: "Node", Name: node.Name, UID: node.UID}},
-		},
-		Spec: fettlev1alpha1.HostSpec{NodeUID: node.UID, Silences: silences},
+		Name:            node.Name,
+		OwnerReferences: []metav1.OwnerReference{{APIVersion: "v1", Kind: "Node", Name: node.Name, UID: node.UID}},
+		Spec:            fettlev1alpha1.HostSpec{NodeUID: node.UID, Silences: silences},
 	})
 	switch {
 	case err == nil:

@@ -48,7 +48,7 @@ func TestHostIsCreatedOnceWhileCacheLags(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		node := &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: meta.Name, UID: step.node}}
+		node := &corev1.Node{Name: meta.Name, UID: step.node}
 		if again, err := creator.Ensure(t.Context(), c, node, step.cached, start.Add(step.after)); err != nil || again != step.again {
 			t.Errorf("%s: requeue after %s, want %s (error %v)", step.name, again, step.again, err)
 		}

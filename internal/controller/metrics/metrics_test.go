@@ -34,8 +34,8 @@ type rule = readinessv1alpha1.NodeReadinessRule
 
 func ruleNamed(name string) rule {
 	return rule{
-		ObjectMeta: metav1.ObjectMeta{Name: name, UID: types.UID(name), Generation: 2},
-		Spec:       readinessv1alpha1.NodeReadinessRuleSpec{EnforcementMode: readinessv1alpha1.EnforcementModeBootstrapOnly},
+		Name: name, UID: types.UID(name), Generation: 2,
+		Spec: readinessv1alpha1.NodeReadinessRuleSpec{EnforcementMode: readinessv1alpha1.EnforcementModeBootstrapOnly},
 		Status: readinessv1alpha1.NodeReadinessRuleStatus{
 			ObservedGeneration: 2, UnseenConditionTypes: []string{"example.com/Typo"},
 			Nodes:      &readinessv1alpha1.NodeCounts{Selected: 9, Unknown: 5, Ready: 4, Held: 3, Spared: 2, Failed: 1},

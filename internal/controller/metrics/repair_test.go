@@ -17,7 +17,7 @@ func minute(n int) *metav1.Time {
 
 // maintenanceIn returns a Maintenance that was created at the epoch.
 func maintenanceIn(phase fettlev1alpha1.MaintenancePhase, wait string, attempts ...fettlev1alpha1.Attempt) *fettlev1alpha1.Maintenance {
-	m := &fettlev1alpha1.Maintenance{ObjectMeta: metav1.ObjectMeta{CreationTimestamp: *minute(0)}, Status: fettlev1alpha1.MaintenanceStatus{Phase: phase, Attempts: attempts}}
+	m := &fettlev1alpha1.Maintenance{CreationTimestamp: *minute(0), Status: fettlev1alpha1.MaintenanceStatus{Phase: phase, Attempts: attempts}}
 	if wait != "" {
 		m.Status.WaitingFor = &fettlev1alpha1.WaitingFor{Reason: wait}
 	}
@@ -31,10 +31,10 @@ func maintenanceIn(phase fettlev1alpha1.MaintenancePhase, wait string, attempts 
 }
 
 func someRepairs() Repairs {
-	policy := &fettlev1alpha1.RepairPolicy{ObjectMeta: metav1.ObjectMeta{Name: "gpus"}, Status: fettlev1alpha1.RepairPolicyStatus{
+	policy := &fettlev1alpha1.RepairPolicy{Name: "gpus", Status: fettlev1alpha1.RepairPolicyStatus{
 		Conditions: []metav1.Condition{{Type: "Ready", Reason: "Paused"}},
 		Rules: []fettlev1alpha1.RepairRuleStatus{
-			{Name: "xid", Storm: true, RepairCounts: fettlev1alpha1.RepairCounts{Matching: 5, Waiting: 4, Active: 3, Quarantined: 2, WouldRepair: 1}}, {Name: "runtime"},
+			{Name: "xid", Storm: true, Matching: 5, Waiting: 4, Active: 3, Quarantined: 2, WouldRepair: 1}, {Name: "runtime"},
 		},
 	}}
 	repairs := Repairs{Policies: []*fettlev1alpha1.RepairPolicy{policy}, Open: []*fettlev1alpha1.Maintenance{

@@ -7,8 +7,6 @@ import (
 	"testing"
 	"time"
 
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/decide/planner"
 	"github.com/fettle-dev/fettle/internal/decide/status"
@@ -19,7 +17,7 @@ var epoch = time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
 // rolloutNamed returns the report of a NodeWright with four nodes: one draining, one applying the same package, and two
 // complete.
 func rolloutNamed(name string) status.Report {
-	nw := &nodewrightv1alpha1.NodeWright{ObjectMeta: metav1.ObjectMeta{Name: name}, Spec: nodewrightv1alpha1.NodeWrightSpec{DeploymentPolicy: "careful"}}
+	nw := &nodewrightv1alpha1.NodeWright{Name: name, Spec: nodewrightv1alpha1.NodeWrightSpec{DeploymentPolicy: "careful"}}
 	status.Record(&nw.Status, map[string]planner.Batches{"gpu": {Number: 2, FailuresInARow: 1, Stopped: true}})
 	state := func(stage nodewrightv1alpha1.Stage, state nodewrightv1alpha1.State, restarts int32) nodewrightv1alpha1.NodeState {
 		return nodewrightv1alpha1.NodeState{"tuning|1.2.3": {Name: "tuning", Version: "1.2.3", Stage: stage, State: state, Restarts: restarts}}
@@ -82,7 +80,7 @@ func TestIgnoredNodesExcludeCompleteOnes(t *testing.T) {
 		counts.Set(status.Node{Summary: planner.NodeSummary{Node: fmt.Sprint("other", i), State: state}})
 	}
 	r := newFixture(t)
-	r.rollouts = []status.Report{status.ReportOf(&nodewrightv1alpha1.NodeWright{ObjectMeta: metav1.ObjectMeta{Name: "nw"}}, counts, status.RolloutInfo{})}
+	r.rollouts = []status.Report{status.ReportOf(&nodewrightv1alpha1.NodeWright{Name: "nw"}, counts, status.RolloutInfo{})}
 	const want = `fettle_rollout_ignored_nodes{nodewright_name="nw"} 2`
 	if samples := r.scrape(t); !slices.Contains(samples, want) {
 		t.Errorf("missing sample %s in\n%s", want, strings.Join(samples, "\n"))
@@ -135,7 +133,7 @@ func TestCountsNodesOutsideTheirWindow(t *testing.T) {
 		counts.Set(status.Node{Summary: planner.NodeSummary{Node: fmt.Sprint("n", i), State: planner.Idle}, Wait: wait})
 	}
 	r := newFixture(t)
-	r.rollouts = []status.Report{status.ReportOf(&nodewrightv1alpha1.NodeWright{ObjectMeta: metav1.ObjectMeta{Name: "nw"}}, counts, status.RolloutInfo{})}
+	r.rollouts = []status.Report{status.ReportOf(&nodewrightv1alpha1.NodeWright{Name: "nw"}, counts, status.RolloutInfo{})}
 	if want := `fettle_rollout_nodes_outside_window{nodewright_name="nw"} 2`; !slices.Contains(r.scrape(t), want) {
 		t.Errorf("missing sample: %s", want)
 	}

@@ -60,7 +60,7 @@ func benchmarkNodeEvent(b *testing.B, count, rules, selecting int) {
 		if nodeChanged(before, before) {
 			b.Fatal("nodeChanged is true for an unchanged node")
 		}
-		if _, err := n.Reconcile(b.Context(), reconcile.Request{NamespacedName: types.NamespacedName{Name: name}}); err != nil {
+		if _, err := n.Reconcile(b.Context(), reconcile.Request{Name: name}); err != nil {
 			b.Fatal(err)
 		}
 	}
@@ -90,7 +90,7 @@ func newStaticCache(count, rules, selecting int) *staticCache {
 	s := &staticCache{nodes: map[string]*corev1.Node{}, hosts: map[string]*fettlev1alpha1.Host{}}
 	for i := range rules {
 		r := readinessv1alpha1.NodeReadinessRule{
-			ObjectMeta: metav1.ObjectMeta{Name: fmt.Sprintf("rule-%03d", i), UID: types.UID(fmt.Sprintf("%08d-0000-4000-8000-000000000000", i)), Generation: 1},
+			Name: fmt.Sprintf("rule-%03d", i), UID: types.UID(fmt.Sprintf("%08d-0000-4000-8000-000000000000", i)), Generation: 1,
 			Spec: readinessv1alpha1.NodeReadinessRuleSpec{
 				NodeSelector:    readinessv1alpha1.NodeSelector{MatchLabels: map[string]readinessv1alpha1.LabelValue{"pool": readinessv1alpha1.LabelValue(fmt.Sprintf("pool-%d", i/selecting))}},
 				Conditions:      []readinessv1alpha1.ConditionRequirement{{Type: network, RequiredStatus: corev1.ConditionTrue}},
@@ -101,10 +101,9 @@ func newStaticCache(count, rules, selecting int) *staticCache {
 		s.rules = append(s.rules, r)
 	}
 	for i := range count {
-		node := &corev1.Node{ObjectMeta: metav1.ObjectMeta{
+		node := &corev1.Node{
 			Name: nodeName(i), UID: types.UID(fmt.Sprintf("node-%d", i)), ResourceVersion: "1",
-			Labels: map[string]string{"pool": fmt.Sprintf("pool-%d", i%(rules/selecting)), "kubernetes.io/hostname": nodeName(i)},
-		}}
+			Labels: map[string]string{"pool": fmt.Sprintf("pool-%d", i%(rules/selecting)), "kubernetes.io/hostname": nodeName(i)}}
 		for j := range 20 {
 			node.Labels[fmt.Sprintf("example.com/label-%d", j)] = "some-value"
 		}
@@ -113,8 +112,8 @@ func newStaticCache(count, rules, selecting int) *staticCache {
 		}
 		s.nodes[node.Name] = node
 		s.hosts[node.Name] = &fettlev1alpha1.Host{
-			ObjectMeta: metav1.ObjectMeta{Name: node.Name, UID: "host-" + node.UID, OwnerReferences: []metav1.OwnerReference{{APIVersion: "v1", Kind: "Node", Name: node.Name, UID: node.UID}}},
-			Spec:       fettlev1alpha1.HostSpec{NodeUID: node.UID},
+			Name: node.Name, UID: "host-" + node.UID, OwnerReferences: []metav1.OwnerReference{{APIVersion: "v1", Kind: "Node", Name: node.Name, UID: node.UID}},
+			Spec: fettlev1alpha1.HostSpec{NodeUID: node.UID},
 		}
 	}
 	return s

@@ -105,7 +105,7 @@ type nodeEventHandler struct {
 func (h *nodeEventHandler) Create(ctx context.Context, e event.TypedCreateEvent[*corev1.Node], queue requestQueue) {
 	if ordered, is := queue.(priorityqueue.PriorityQueue[reconcile.Request]); is && !e.IsInInitialList {
 		h.joined(e.Object)
-		ordered.AddWithOpts(priorityqueue.AddOpts{Priority: new(newNodePriority)}, reconcile.Request{NamespacedName: types.NamespacedName{Name: e.Object.Name}})
+		ordered.AddWithOpts(priorityqueue.AddOpts{Priority: new(newNodePriority)}, reconcile.Request{Name: e.Object.Name})
 		return
 	}
 	h.TypedEnqueueRequestForObject.Create(ctx, e, queue)
@@ -115,7 +115,7 @@ func (h *nodeEventHandler) Create(ctx context.Context, e event.TypedCreateEvent[
 // startup.
 func (n *Reconciler) Enqueue(node string) {
 	if queue := n.queue.Load(); queue != nil {
-		(*queue).Add(reconcile.Request{NamespacedName: types.NamespacedName{Name: node}})
+		(*queue).Add(reconcile.Request{Name: node})
 	}
 }
 
@@ -152,7 +152,7 @@ func (n *Reconciler) enqueueEveryNode(ctx context.Context, queue requestQueue) {
 		return
 	}
 	for i := range list.Items {
-		queue.Add(reconcile.Request{NamespacedName: types.NamespacedName{Name: list.Items[i].Name}})
+		queue.Add(reconcile.Request{Name: list.Items[i].Name})
 	}
 }
 

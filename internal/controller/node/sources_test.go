@@ -44,8 +44,8 @@ func TestNodeChanged(t *testing.T) {
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			before := &corev1.Node{
-				ObjectMeta: metav1.ObjectMeta{Name: "n", UID: "u", Annotations: map[string]string{"example.com/a": "b"}},
-				Status:     corev1.NodeStatus{Conditions: []corev1.NodeCondition{{Type: "A", Status: "True"}}},
+				Name: "n", UID: "u", Annotations: map[string]string{"example.com/a": "b"},
+				Status: corev1.NodeStatus{Conditions: []corev1.NodeCondition{{Type: "A", Status: "True"}}},
 			}
 			after := before.DeepCopy()
 			tc.change(after)

@@ -185,15 +185,13 @@ func (c *configStore) activate(ctx context.Context, nw *nodewrightv1alpha1.NodeW
 func (c *configStore) write(ctx context.Context, nw *nodewrightv1alpha1.NodeWright, pkg string, previous *corev1.ConfigMap) error {
 	p := nw.Spec.Packages[pkg]
 	wanted := &corev1.ConfigMap{
-		ObjectMeta: metav1.ObjectMeta{
-			Namespace: c.namespace, Name: view.ConfigName(nw.Name, pkg, p.Version),
-			Labels: labelsOf(nw),
-			Annotations: map[string]string{
-				view.ConfigNodeWrightAnnotation: nw.Name, view.ConfigPackageAnnotation: pkg, view.ConfigVersionAnnotation: p.Version,
-			},
-			OwnerReferences: ownedBy(nw),
+		Namespace: c.namespace, Name: view.ConfigName(nw.Name, pkg, p.Version),
+		Labels: labelsOf(nw),
+		Annotations: map[string]string{
+			view.ConfigNodeWrightAnnotation: nw.Name, view.ConfigPackageAnnotation: pkg, view.ConfigVersionAnnotation: p.Version,
 		},
-		Data: maps.Clone(p.ConfigMap),
+		OwnerReferences: ownedBy(nw),
+		Data:            maps.Clone(p.ConfigMap),
 	}
 	var err error
 	if previous == nil {

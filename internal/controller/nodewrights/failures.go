@@ -7,7 +7,6 @@ import (
 	"maps"
 
 	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/fettle-dev/fettle/internal/decide/harm"
 	"github.com/fettle-dev/fettle/internal/decide/view"
@@ -22,8 +21,8 @@ func (m *Manager) Failures(ctx context.Context, w *view.NodeWright) (harm.Failur
 // RecordFailures writes the record if it has changed. Only an empty one belongs to the NodeWright and is deleted with it.
 func (m *Manager) RecordFailures(ctx context.Context, w *view.NodeWright, f harm.Failures) error {
 	wanted := &corev1.ConfigMap{
-		ObjectMeta: metav1.ObjectMeta{Namespace: m.o.Namespace, Name: view.FailuresName(w.Object.Name), Labels: labelsOf(w.Object)},
-		Data:       view.FailuresData(f),
+		Namespace: m.o.Namespace, Name: view.FailuresName(w.Object.Name), Labels: labelsOf(w.Object),
+		Data: view.FailuresData(f),
 	}
 	stored, err := m.configs.get(ctx, wanted.Name)
 	if err != nil || maps.Equal(cmp.Or(stored, &corev1.ConfigMap{}).Data, wanted.Data) {

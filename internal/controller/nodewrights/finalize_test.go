@@ -7,7 +7,6 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
@@ -45,11 +44,11 @@ func (c *conflictingClient) Patch(_ context.Context, o client.Object, _ client.P
 }
 
 func newManager(t *testing.T, c client.Client, authority env.Authority) *Manager {
-	return NewManager(Options{API: env.API{Live: c, Client: c}, Leadership: authority, Triggers: worktest.Triggers(t)})
+	return NewManager(Options{Live: c, Client: c, Leadership: authority, Triggers: worktest.Triggers(t)})
 }
 
 func TestFinalizerPatchRetriesOnConflict(t *testing.T) {
-	nw := nodewrightv1alpha1.NodeWright{ObjectMeta: metav1.ObjectMeta{Name: "tuning", UID: "uid-1"}}
+	nw := nodewrightv1alpha1.NodeWright{Name: "tuning", UID: "uid-1"}
 	b := &conflictingClient{stored: nw, conflicts: 2}
 	p := newManager(t, b, &worktest.Env{})
 	if err := p.patchFinalizer(t.Context(), &view.NodeWright{Object: &nw}, true); err != nil {
@@ -61,7 +60,7 @@ func TestFinalizerPatchRetriesOnConflict(t *testing.T) {
 }
 
 func TestFinalizerIsAddedOnlyByLeader(t *testing.T) {
-	nw := nodewrightv1alpha1.NodeWright{ObjectMeta: metav1.ObjectMeta{Name: "tuning", UID: "uid-1"}}
+	nw := nodewrightv1alpha1.NodeWright{Name: "tuning", UID: "uid-1"}
 	b := &conflictingClient{stored: nw}
 	fake := &worktest.Env{}
 	p := newManager(t, b, fake)
@@ -89,7 +88,7 @@ func TestMalformedNodeStateBlocksDeletion(t *testing.T) {
 		{"malformed state with nothing to uninstall", true, nil, ""},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
-			nw := nodewrightv1alpha1.NodeWright{ObjectMeta: metav1.ObjectMeta{Name: "tuning", UID: "uid-1", Finalizers: []string{nodewrightv1alpha1.Finalizer}}}
+			nw := nodewrightv1alpha1.NodeWright{Name: "tuning", UID: "uid-1", Finalizers: []string{nodewrightv1alpha1.Finalizer}}
 			b := &conflictingClient{stored: nw}
 			p := newManager(t, b, &worktest.Env{})
 			w := &view.NodeWright{Object: &nw, Deleting: true, Base: fettlev1alpha1.PlannedWork{Packages: tc.undoes}}

@@ -77,9 +77,7 @@ func (m *Manager) saveRevision(ctx context.Context, nw *nodewrightv1alpha1.NodeW
 // revisions of an earlier NodeWright with the same name may not have been garbage collected yet.
 func revisionOf(nw *nodewrightv1alpha1.NodeWright, namespace string) *appsv1.ControllerRevision {
 	return &appsv1.ControllerRevision{
-		ObjectMeta: metav1.ObjectMeta{
-			Namespace: namespace, Name: fmt.Sprintf("%s-%.8s-%d", nw.Name, nw.UID, nw.Generation), Labels: labelsOf(nw), OwnerReferences: ownedBy(nw),
-		},
+		Namespace: namespace, Name: fmt.Sprintf("%s-%.8s-%d", nw.Name, nw.UID, nw.Generation), Labels: labelsOf(nw), OwnerReferences: ownedBy(nw),
 		Revision: nw.Generation,
 		Data:     runtime.RawExtension{Raw: view.MustMarshal(map[string]any{"spec": nw.Spec})},
 	}

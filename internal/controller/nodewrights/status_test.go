@@ -4,7 +4,6 @@ import (
 	"testing"
 
 	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/labels"
 
 	"github.com/fettle-dev/fettle/internal/controller/work/ledger"
@@ -15,7 +14,7 @@ import (
 
 func TestPassRemovesDeselectedNodeFromCounter(t *testing.T) {
 	w := &view.NodeWright{Object: worktest.NodeWright("calm"), NodeSelector: labels.SelectorFromSet(labels.Set{"pool": "a"})}
-	node := &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "n0"}}
+	node := &corev1.Node{Name: "n0"}
 	p := NewStatus(StatusOptions{})
 	// A pass that listed the node before it lost its label counts it after its own reconcile has removed it.
 	p.CountRow(w, &ledger.Row{Node: node, Entry: ledger.Entry{Observation: ledger.Observation{Observed: planner.NodeSummary{Node: "n0", State: planner.Complete}}}}, &planner.Member{}, planner.Wait{})

@@ -5,7 +5,6 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
 
 func TestUnknownPatch(t *testing.T) {
@@ -27,7 +26,7 @@ func TestUnknownPatch(t *testing.T) {
 		{name: "missing condition is not created"},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
-			node := &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "n1", UID: "u1", ResourceVersion: "7"}}
+			node := &corev1.Node{Name: "n1", UID: "u1", ResourceVersion: "7"}
 			node.Status.Conditions = tc.has
 			patch, err := unknownPatch(node, []string{"A", "B"}, "AgentSilent", "m", now)
 			if err != nil || string(patch) != tc.want {
@@ -57,7 +56,7 @@ func TestConditionsPatch(t *testing.T) {
 			want: `{"metadata":{"resourceVersion":"7","uid":"u1"},"status":{"conditions":[{"$patch":"delete","type":"` + notReady + `"}]}}`},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
-			node := &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "n1", UID: "u1", ResourceVersion: "7"}}
+			node := &corev1.Node{Name: "n1", UID: "u1", ResourceVersion: "7"}
 			node.Status.Conditions = has
 			patch, err := conditionsPatch(node, tc.set, now)
 			if err != nil || string(patch) != tc.want {

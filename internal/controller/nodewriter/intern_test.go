@@ -16,8 +16,8 @@ func TestTrimInternsStrings(t *testing.T) {
 	// decoded returns a node with newly allocated strings, as a decoder would.
 	decoded := func() *corev1.Node {
 		return &corev1.Node{
-			ObjectMeta: metav1.ObjectMeta{Labels: map[string]string{strings.Clone("pool"): "a"}},
-			Status:     corev1.NodeStatus{Conditions: []corev1.NodeCondition{{Type: corev1.NodeConditionType(strings.Clone("example.com/A")), Status: "True"}}},
+			Labels: map[string]string{strings.Clone("pool"): "a"},
+			Status: corev1.NodeStatus{Conditions: []corev1.NodeCondition{{Type: corev1.NodeConditionType(strings.Clone("example.com/A")), Status: "True"}}},
 		}
 	}
 	a, b := trimmed(decoded()), trimmed(decoded())
@@ -44,8 +44,8 @@ func TestTrimInternsStrings(t *testing.T) {
 func TestTrimSharesEqualTaints(t *testing.T) {
 	tainted := func(key, record string) *corev1.Node {
 		n := trimmed(&corev1.Node{
-			ObjectMeta: metav1.ObjectMeta{Annotations: map[string]string{"fettle.dev/taints": record}},
-			Spec:       corev1.NodeSpec{Taints: append(make([]corev1.Taint, 0, 4), corev1.Taint{Key: key})},
+			Annotations: map[string]string{"fettle.dev/taints": record},
+			Spec:        corev1.NodeSpec{Taints: append(make([]corev1.Taint, 0, 4), corev1.Taint{Key: key})},
 		})
 		if n.Spec.Taints[0].Key != key || n.Annotations["fettle.dev/taints"] != record {
 			t.Errorf("taint %s with record %s was trimmed to %v, %v", key, record, n.Spec.Taints, n.Annotations)
@@ -75,8 +75,8 @@ func TestTrimKeepsLastTransitionTime(t *testing.T) {
 func TestTrimSharesValuesOfInterleavedPools(t *testing.T) {
 	inPool := func(cpus string) *corev1.Node {
 		n := trimmed(&corev1.Node{
-			ObjectMeta: metav1.ObjectMeta{Labels: map[string]string{"cpus": strings.Clone(cpus)}},
-			Status:     corev1.NodeStatus{Allocatable: corev1.ResourceList{"cpu": resource.MustParse(cpus), "pods": resource.MustParse("110")}},
+			Labels: map[string]string{"cpus": strings.Clone(cpus)},
+			Status: corev1.NodeStatus{Allocatable: corev1.ResourceList{"cpu": resource.MustParse(cpus), "pods": resource.MustParse("110")}},
 		})
 		if got := n.Status.Allocatable.Cpu().String(); got != cpus {
 			t.Errorf("got %s CPUs, want %s", got, cpus)

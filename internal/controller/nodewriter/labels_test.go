@@ -39,7 +39,7 @@ func TestDecisionsReadPackedLabels(t *testing.T) {
 	layout := must.Value(planner.NewLayout(&nodewrightv1alpha1.NodeWrightSpec{}, &nodewrightv1alpha1.DeploymentPolicySpec{
 		Compartments: []nodewrightv1alpha1.Compartment{{Name: "gpus", Selector: selector}},
 	}))
-	request := nodemeta.ProviderRequest{ProviderStep: fettlev1alpha1.ProviderStep{Label: key, Value: "false"}}
+	request := nodemeta.ProviderRequest{Label: key, Value: "false"}
 	for name, decide := range map[string]func(*corev1.Node) any{
 		"a rule": func(n *corev1.Node) any { return len(taints.NewRules(rule).Selecting(n)) },
 		"a RepairPolicy": func(n *corev1.Node) any {

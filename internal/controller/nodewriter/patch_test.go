@@ -21,8 +21,8 @@ var (
 
 func nodeWith(annotations map[string]string, taints ...corev1.Taint) *corev1.Node {
 	return &corev1.Node{
-		ObjectMeta: metav1.ObjectMeta{Name: "n1", UID: "u1", Annotations: annotations},
-		Spec:       corev1.NodeSpec{Taints: taints},
+		Name: "n1", UID: "u1", Annotations: annotations,
+		Spec: corev1.NodeSpec{Taints: taints},
 	}
 }
 
@@ -134,7 +134,7 @@ func TestBuildPatch(t *testing.T) {
 		{
 			name: "the node was recreated concurrently",
 			read: nodeWith(nil),
-			is:   &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "n1", UID: "u2"}},
+			is:   &corev1.Node{Name: "n1", UID: "u2"},
 			do:   Change{Taints: []corev1.Taint{ours}, TaintsChanged: true},
 		},
 		{

@@ -7,7 +7,6 @@ import (
 	"sync/atomic"
 
 	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
@@ -34,17 +33,15 @@ func Trim(obj any) (any, error) {
 		return obj, nil
 	}
 	trimmed := &corev1.Node{
-		TypeMeta: node.TypeMeta,
-		ObjectMeta: metav1.ObjectMeta{
-			Name:              node.Name,
-			UID:               node.UID,
-			ResourceVersion:   node.ResourceVersion,
-			CreationTimestamp: node.CreationTimestamp,
-			DeletionTimestamp: node.DeletionTimestamp,
-			Labels:            nodelabels.Pack(node.Labels, intern.String),
-			Annotations:       trimAnnotations(node.Annotations),
-		},
-		Spec: corev1.NodeSpec{Taints: node.Spec.Taints, Unschedulable: node.Spec.Unschedulable},
+		TypeMeta:          node.TypeMeta,
+		Name:              node.Name,
+		UID:               node.UID,
+		ResourceVersion:   node.ResourceVersion,
+		CreationTimestamp: node.CreationTimestamp,
+		DeletionTimestamp: node.DeletionTimestamp,
+		Labels:            nodelabels.Pack(node.Labels, intern.String),
+		Annotations:       trimAnnotations(node.Annotations),
+		Spec:              corev1.NodeSpec{Taints: node.Spec.Taints, Unschedulable: node.Spec.Unschedulable},
 	}
 	if nodemeta.IsReplaceable(node) {
 		trimmed.Finalizers = []string{nodemeta.KarpenterFinalizer}

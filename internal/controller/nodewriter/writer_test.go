@@ -10,7 +10,6 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/client-go/kubernetes/scheme"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
@@ -86,17 +85,17 @@ func TestWriter(t *testing.T) {
 			}},
 		{name: "recreated", before: bare, calls: 2, want: []string{foreign.Key, ours.Key},
 			meanwhile: func(t *testing.T, name string) {
-				if err := api.Delete(t.Context(), &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: name}}); err != nil {
+				if err := api.Delete(t.Context(), &corev1.Node{Name: name}); err != nil {
 					t.Fatal(err)
 				}
-				if err := api.Create(t.Context(), &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: name}}); err != nil {
+				if err := api.Create(t.Context(), &corev1.Node{Name: name}); err != nil {
 					t.Fatal(err)
 				}
 			}},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			w := New(api, api)
-			if err := api.Create(t.Context(), &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: tc.name}}); err != nil {
+			if err := api.Create(t.Context(), &corev1.Node{Name: tc.name}); err != nil {
 				t.Fatal(err)
 			}
 			edit(t, tc.name, tc.before)
@@ -156,7 +155,7 @@ func TestWriter(t *testing.T) {
 		}
 	})
 	t.Run("a lost response does not hide the write", func(t *testing.T) {
-		read := &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "lossy"}}
+		read := &corev1.Node{Name: "lossy"}
 		if err := api.Create(t.Context(), read); err != nil {
 			t.Fatal(err)
 		}
@@ -168,7 +167,7 @@ func TestWriter(t *testing.T) {
 	})
 	t.Run("a deleted node is not an error", func(t *testing.T) {
 		calls := 0
-		if _, err := New(api, api).Write(t.Context(), &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "gone", UID: "u"}}, taint(&calls)); err != nil {
+		if _, err := New(api, api).Write(t.Context(), &corev1.Node{Name: "gone", UID: "u"}, taint(&calls)); err != nil {
 			t.Error(err)
 		}
 	})

@@ -5,7 +5,6 @@ import (
 	"testing"
 
 	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/client-go/kubernetes/scheme"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
@@ -22,7 +21,7 @@ func TestNodesAreReadLiveInPages(t *testing.T) {
 		t.Fatal(err)
 	}
 	for i := range paging.Size + 1 {
-		n := &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: fmt.Sprintf("n%04d", i), Labels: map[string]string{"pool": "a"}, Annotations: map[string]string{taints.RecordAnnotation: "[]"}}}
+		n := &corev1.Node{Name: fmt.Sprintf("n%04d", i), Labels: map[string]string{"pool": "a"}, Annotations: map[string]string{taints.RecordAnnotation: "[]"}}
 		if err := api.Create(t.Context(), n); err != nil {
 			t.Fatal(err)
 		}

@@ -25,7 +25,7 @@ func ruleOf(conditions ...string) *apiRule { return ruleNamed("r", conditions...
 // ruleNamed returns a rule that selects pool=a.
 func ruleNamed(name string, conditions ...string) *apiRule {
 	r := &apiRule{
-		ObjectMeta: metav1.ObjectMeta{Name: name, UID: types.UID(fmt.Sprintf("%-8.8s-0000-4000-8000-000000000000", name)), Generation: 3},
+		Name: name, UID: types.UID(fmt.Sprintf("%-8.8s-0000-4000-8000-000000000000", name)), Generation: 3,
 		Spec: readinessv1alpha1.NodeReadinessRuleSpec{
 			NodeSelector:    readinessv1alpha1.NodeSelector{MatchLabels: map[string]readinessv1alpha1.LabelValue{"pool": "a"}},
 			EnforcementMode: readinessv1alpha1.EnforcementModeContinuous,
@@ -39,7 +39,7 @@ func ruleNamed(name string, conditions ...string) *apiRule {
 }
 
 func nodeNamed(name string, status corev1.ConditionStatus) *corev1.Node {
-	n := &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: name, UID: types.UID(name), CreationTimestamp: metav1.NewTime(noon), Labels: map[string]string{"pool": "a"}}}
+	n := &corev1.Node{Name: name, UID: types.UID(name), CreationTimestamp: metav1.NewTime(noon), Labels: map[string]string{"pool": "a"}}
 	if status != "" {
 		n.Status.Conditions = []corev1.NodeCondition{{Type: "A", Status: status}}
 	}

@@ -47,7 +47,7 @@ func TestOnRealAPIServer(t *testing.T) {
 	}
 	admin, err := client.NewWithWatch(plane.Config(), client.Options{Scheme: memapi.NewScheme()})
 	must.NoError(t, err)
-	must.NoError(t, client.IgnoreAlreadyExists(admin.Create(t.Context(), &corev1.ServiceAccount{ObjectMeta: metav1.ObjectMeta{Namespace: namespace, Name: "default"}})))
+	must.NoError(t, client.IgnoreAlreadyExists(admin.Create(t.Context(), &corev1.ServiceAccount{Namespace: namespace, Name: "default"})))
 	kubeconfig, err := plane.ServiceAccountKubeconfig(t.Context(), namespace, "controller", nil)
 	must.NoError(t, err)
 	config, err := clientcmd.BuildConfigFromFlags("", kubeconfig)
@@ -117,7 +117,7 @@ func TestSimulatedAPIKeepsContract(t *testing.T) {
 func keepsContract(t *testing.T, f *fixture) {
 	ctx := t.Context()
 	merge := func(patch string) client.Patch { return client.RawPatch(types.MergePatchType, []byte(patch)) }
-	m := &fettlev1alpha1.Maintenance{ObjectMeta: metav1.ObjectMeta{Name: "a", Finalizers: []string{"example.com/stays"}}}
+	m := &fettlev1alpha1.Maintenance{Name: "a", Finalizers: []string{"example.com/stays"}}
 	must.NoError(t, json.Unmarshal([]byte(`{"nodeName":"n0","reason":"test","steps":[{"hold":{}}]}`), &m.Spec))
 	f.create(t, m)
 	created := m.DeepCopy()

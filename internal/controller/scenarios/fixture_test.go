@@ -9,7 +9,6 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/client-go/rest"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -148,7 +147,7 @@ func (f *fixture) node(t *testing.T, name string) *corev1.Node {
 func (f *fixture) setCondition(t *testing.T, node, kind string, status corev1.ConditionStatus) {
 	t.Helper()
 	patch := fmt.Sprintf(`{"status":{"conditions":[{"type":%q,"status":%q,"reason":"Test","message":""}]}}`, kind, status)
-	n := &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: node}}
+	n := &corev1.Node{Name: node}
 	if err := f.Status().Patch(t.Context(), n, client.RawPatch(types.StrategicMergePatchType, []byte(patch))); err != nil {
 		t.Fatal(err)
 	}
@@ -200,7 +199,7 @@ func (f *fixture) join(t *testing.T, nodes ...*corev1.Node) (agents []*agent) {
 	for _, n := range nodes {
 		f.create(t, n)
 		f.patch(t, n, `{"spec":{"taints":null}}`) // a real API server taints new nodes
-		host := &fettlev1alpha1.Host{ObjectMeta: metav1.ObjectMeta{Name: n.Name}, Spec: fettlev1alpha1.HostSpec{NodeUID: n.UID}}
+		host := &fettlev1alpha1.Host{Name: n.Name, Spec: fettlev1alpha1.HostSpec{NodeUID: n.UID}}
 		must.NoError(t, client.IgnoreAlreadyExists(f.Create(t.Context(), host)))
 		agents = append(agents, f.agents.start(t, n))
 	}

@@ -66,7 +66,7 @@ func (g *gpuFleet) podsAre(want ...string) check {
 // jobHas checks the number of a Job's events that have a reason and some texts.
 func (g *gpuFleet) jobHas(job string, want int, reason string, texts ...string) check {
 	return func(context.Context) error {
-		events := g.f.eventsAbout(g.t, &metav1.PartialObjectMetadata{ObjectMeta: metav1.ObjectMeta{UID: types.UID(job)}}, reason)
+		events := g.f.eventsAbout(g.t, &metav1.PartialObjectMetadata{UID: types.UID(job)}, reason)
 		got := 0
 		for _, e := range events {
 			if !slices.ContainsFunc(texts, func(text string) bool { return !strings.Contains(e.Note, text) }) {

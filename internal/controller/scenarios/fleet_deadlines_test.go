@@ -307,7 +307,7 @@ func TestJobSeesItsEvictionUntilItIsCalledOff(t *testing.T) {
 
 func (g *gpuFleet) jobWasToldWithin(age time.Duration, text string) check {
 	return func(context.Context) error {
-		events := g.f.eventsAbout(g.t, &metav1.PartialObjectMetadata{ObjectMeta: metav1.ObjectMeta{UID: "training-0"}}, "PodAwaited")
+		events := g.f.eventsAbout(g.t, &metav1.PartialObjectMetadata{UID: "training-0"}, "PodAwaited")
 		if !slices.ContainsFunc(events, func(e eventsv1.Event) bool {
 			return time.Since(e.EventTime.Time) < age && strings.Contains(e.Note, text)
 		}) {

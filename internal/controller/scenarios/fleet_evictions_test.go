@@ -31,7 +31,7 @@ func TestFleetReportsEachEvictedPodOnce(t *testing.T) {
 			g.startReplicas(0)
 			test.start(g)
 			g.after(time.Hour, g.evicted().are(0))
-			events := g.f.eventsAbout(g.t, &metav1.PartialObjectMetadata{ObjectMeta: metav1.ObjectMeta{UID: "web-5d8f"}}, maintenance.EventPodEvicted)
+			events := g.f.eventsAbout(g.t, &metav1.PartialObjectMetadata{UID: "web-5d8f"}, maintenance.EventPodEvicted)
 			if len(events) != 1 || events[0].Series != nil {
 				g.t.Fatalf("the events are %v", events)
 			}

@@ -296,9 +296,9 @@ func (g *gpuFleet) startPod(name string, i int, owner metav1.OwnerReference, lab
 	owner.UID = types.UID(owner.Name)
 	owner.Controller = new(true)
 	must.NoError(g.t, client.IgnoreAlreadyExists(g.Client.Create(g.t.Context(), &corev1.Pod{
-		ObjectMeta: metav1.ObjectMeta{Namespace: metav1.NamespaceDefault, Name: name, Labels: labels, OwnerReferences: []metav1.OwnerReference{owner}},
-		Spec:       corev1.PodSpec{NodeName: g.Name(i), Containers: []corev1.Container{{Name: "main", Image: "example.com/main"}}},
-		Status:     corev1.PodStatus{Phase: corev1.PodRunning, Conditions: []corev1.PodCondition{{Type: corev1.PodReady, Status: corev1.ConditionTrue}}},
+		Namespace: metav1.NamespaceDefault, Name: name, Labels: labels, OwnerReferences: []metav1.OwnerReference{owner},
+		Spec:   corev1.PodSpec{NodeName: g.Name(i), Containers: []corev1.Container{{Name: "main", Image: "example.com/main"}}},
+		Status: corev1.PodStatus{Phase: corev1.PodRunning, Conditions: []corev1.PodCondition{{Type: corev1.PodReady, Status: corev1.ConditionTrue}}},
 	})))
 	g.f.deliverWrites()
 }

@@ -22,7 +22,7 @@ import (
 
 // silence silences a fault on one node, or on all if there is none.
 func (g *gpuFleet) silence(fault fettlev1alpha1.HostCheck, d time.Duration, node ...int) *fettlev1alpha1.Silence {
-	s := &fettlev1alpha1.Silence{ObjectMeta: metav1.ObjectMeta{GenerateName: "silence-"}, Spec: fettlev1alpha1.SilenceSpec{
+	s := &fettlev1alpha1.Silence{GenerateName: "silence-", Spec: fettlev1alpha1.SilenceSpec{
 		SilencedFault: fettlev1alpha1.SilencedFault{Reason: fault.Reason, Part: fault.Subjects[0], Expires: metav1.NewTime(time.Now().Add(d))},
 		NodeSelector:  &metav1.LabelSelector{}, Author: "on-call", Comment: "false alarm",
 	}}
@@ -147,7 +147,7 @@ func TestSilences(t *testing.T) {
 		"only a generated one is deleted after a week": func(g *gpuFleet) {
 			old := g.silence(failedFan, -8*24*time.Hour)
 			g.silence(failedFan, -6*24*time.Hour)
-			must.NoError(g.t, g.Client.Create(g.t.Context(), &fettlev1alpha1.Silence{ObjectMeta: metav1.ObjectMeta{Name: "from-git"}, Spec: old.Spec}))
+			must.NoError(g.t, g.Client.Create(g.t.Context(), &fettlev1alpha1.Silence{Name: "from-git", Spec: old.Spec}))
 			g.after(time.Hour)
 			var left fettlev1alpha1.SilenceList
 			must.NoError(g.t, g.Client.List(g.t.Context(), &left))
@@ -265,7 +265,7 @@ func TestNewPartReturnsANodeWhoseOtherPartIsSilenced(t *testing.T) {
 	onServer(t, func(s *server) {
 		s.begin(fleet.Failure("gpu-xid", "XidFatal", fleet.GPUAddress(1), fleet.GPUAddress(0)))
 		quarantine := s.quarantine(needsPart)
-		must.NoError(s.t, s.Client.Create(s.t.Context(), &fettlev1alpha1.Silence{ObjectMeta: metav1.ObjectMeta{Name: "gpu"}, Spec: fettlev1alpha1.SilenceSpec{
+		must.NoError(s.t, s.Client.Create(s.t.Context(), &fettlev1alpha1.Silence{Name: "gpu", Spec: fettlev1alpha1.SilenceSpec{
 			NodeName: s.node, SilencedFault: fettlev1alpha1.SilencedFault{Reason: "XidFatal", Part: fleet.GPUAddress(0), Expires: metav1.NewTime(time.Now().Add(24 * time.Hour))},
 		}}))
 		s.rebootByHand()

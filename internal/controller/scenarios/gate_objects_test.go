@@ -6,7 +6,6 @@ import (
 
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/fettle-dev/fettle/test/fleet"
 	"github.com/fettle-dev/fettle/test/must"
@@ -59,7 +58,7 @@ func TestGateOfADaemonSetWithADeadNode(t *testing.T) {
 
 // gateOnDaemonSet adds a ready DaemonSet of the pool to the health gate.
 func (p *pool) gateOnDaemonSet() (setReady func(pods int32)) {
-	d := &appsv1.DaemonSet{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "driver"}}
+	d := &appsv1.DaemonSet{Namespace: "default", Name: "driver"}
 	d.Spec.Template.Spec.NodeSelector = map[string]string{"pool": p.name}
 	d.Spec.Template.Spec.Tolerations = []corev1.Toleration{{Key: corev1.TaintNodeUnreachable, Operator: corev1.TolerationOpExists}}
 	p.f.create(p.t, d)

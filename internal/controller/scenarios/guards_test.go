@@ -50,8 +50,8 @@ func TestControlPlaneMemberDiesDuringTheDrainOfAnother(t *testing.T) {
 			spec.NodeSelectors = metav1.LabelSelector{MatchLabels: map[string]string{planner.ControlPlaneLabel: "n0"}}
 		}),
 		"Maintenance": &fettlev1alpha1.Maintenance{
-			ObjectMeta: metav1.ObjectMeta{Name: "hold"},
-			Spec:       fettlev1alpha1.MaintenanceSpec{NodeName: "n0", Steps: []fettlev1alpha1.MaintenanceStep{{Hold: &fettlev1alpha1.EmptyStep{}}}},
+			Name: "hold",
+			Spec: fettlev1alpha1.MaintenanceSpec{NodeName: "n0", Steps: []fettlev1alpha1.MaintenanceStep{{Hold: &fettlev1alpha1.EmptyStep{}}}},
 		},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -236,5 +236,5 @@ func TestRestartsDoNotHideADeadAgent(t *testing.T) {
 // createPolicy creates a FleetPolicy that sets nothing.
 func (f *fixture) createPolicy(t *testing.T) {
 	t.Helper()
-	f.create(t, &fettlev1alpha1.FleetPolicy{ObjectMeta: metav1.ObjectMeta{Name: fettlev1alpha1.FleetPolicyName}})
+	f.create(t, &fettlev1alpha1.FleetPolicy{Name: fettlev1alpha1.FleetPolicyName})
 }

@@ -43,8 +43,8 @@ const ofDeployment = "pod-template-hash"
 func (p *pool) runOnFirstNode(name string, changes ...func(*corev1.Pod)) *corev1.Pod {
 	p.t.Helper()
 	pod := &corev1.Pod{
-		ObjectMeta: metav1.ObjectMeta{Namespace: namespace, Name: name, Labels: map[string]string{"app.kubernetes.io/name": name, ofDeployment: "1"}},
-		Spec:       corev1.PodSpec{NodeName: p.Name(0), TerminationGracePeriodSeconds: new(int64(0)), Containers: []corev1.Container{{Name: "main", Image: "job"}}},
+		Namespace: namespace, Name: name, Labels: map[string]string{"app.kubernetes.io/name": name, ofDeployment: "1"},
+		Spec: corev1.PodSpec{NodeName: p.Name(0), TerminationGracePeriodSeconds: new(int64(0)), Containers: []corev1.Container{{Name: "main", Image: "job"}}},
 	}
 	for _, change := range changes {
 		change(pod)
@@ -60,8 +60,8 @@ func (p *pool) runOnFirstNode(name string, changes ...func(*corev1.Pod)) *corev1
 func (p *pool) forbidEviction(pod *corev1.Pod) (allow func()) {
 	p.t.Helper()
 	budget := &policyv1.PodDisruptionBudget{
-		ObjectMeta: metav1.ObjectMeta{Namespace: pod.Namespace, Name: pod.Name},
-		Spec:       policyv1.PodDisruptionBudgetSpec{MinAvailable: new(intstr.FromInt32(1)), Selector: &metav1.LabelSelector{MatchLabels: pod.Labels}},
+		Namespace: pod.Namespace, Name: pod.Name,
+		Spec: policyv1.PodDisruptionBudgetSpec{MinAvailable: new(intstr.FromInt32(1)), Selector: &metav1.LabelSelector{MatchLabels: pod.Labels}},
 	}
 	p.f.create(p.t, budget)
 	p.f.settle()

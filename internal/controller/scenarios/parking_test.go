@@ -17,8 +17,8 @@ import (
 func (p *pool) runJob(node string) (finish func()) {
 	p.t.Helper()
 	pod := &corev1.Pod{
-		ObjectMeta: metav1.ObjectMeta{Namespace: metav1.NamespaceDefault, Name: "job-" + node, Labels: map[string]string{"job": "training"}},
-		Spec:       corev1.PodSpec{NodeName: node, TerminationGracePeriodSeconds: new(int64(0)), Containers: []corev1.Container{{Name: "job", Image: "job"}}},
+		Namespace: metav1.NamespaceDefault, Name: "job-" + node, Labels: map[string]string{"job": "training"},
+		Spec: corev1.PodSpec{NodeName: node, TerminationGracePeriodSeconds: new(int64(0)), Containers: []corev1.Container{{Name: "job", Image: "job"}}},
 	}
 	p.f.create(p.t, pod)
 	return func() {

@@ -42,8 +42,8 @@ func TestBusyNodeBlocksNoOtherUnderADocumentedPolicy(t *testing.T) {
 					p.apply("%s", manifest)
 					p.patch("repairpolicy/"+tc.policy, "{mode: Automatic}")
 					job := &corev1.Pod{
-						ObjectMeta: metav1.ObjectMeta{Namespace: metav1.NamespaceDefault, Name: "job", Labels: map[string]string{"app": "training"}},
-						Spec:       corev1.PodSpec{NodeName: p.Name(0), TerminationGracePeriodSeconds: new(int64(0))},
+						Namespace: metav1.NamespaceDefault, Name: "job", Labels: map[string]string{"app": "training"},
+						Spec: corev1.PodSpec{NodeName: p.Name(0), TerminationGracePeriodSeconds: new(int64(0))},
 					}
 					f.create(t, job)
 					for i := range p.Size() { // the busy node has its turn before the other one needs work

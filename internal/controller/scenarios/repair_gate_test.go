@@ -6,7 +6,6 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/packages/stages"
@@ -18,8 +17,8 @@ func TestRequestedRebootsStopAtAClosedGateAcrossLeaders(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(t *testing.T, f *fixture) {
 		nodes := f.sim.StartFleet(fleet.Options{Nodes: 3, Work: &fleet.Work{Takes: func(int, stages.Task) time.Duration { return time.Minute }}})
-		router := &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "router"}}
-		policy := &fettlev1alpha1.FleetPolicy{ObjectMeta: metav1.ObjectMeta{Name: fettlev1alpha1.FleetPolicyName}}
+		router := &corev1.ConfigMap{Namespace: "default", Name: "router"}
+		policy := &fettlev1alpha1.FleetPolicy{Name: fettlev1alpha1.FleetPolicyName}
 		policy.Spec.HealthGate = &fettlev1alpha1.HealthGate{Objects: []fettlev1alpha1.GateObject{
 			{APIVersion: "v1", Kind: "ConfigMap", Namespace: "default", Name: "router"},
 			{APIVersion: "v1", Kind: "ConfigMap", Namespace: "default", Name: "broken-before"},
@@ -29,8 +28,8 @@ func TestRequestedRebootsStopAtAClosedGateAcrossLeaders(t *testing.T) {
 		time.Sleep(time.Minute)
 		for i := range nodes.Size() {
 			f.create(t, &fettlev1alpha1.Maintenance{
-				ObjectMeta: metav1.ObjectMeta{Name: nodes.Name(i)},
-				Spec:       fettlev1alpha1.MaintenanceSpec{NodeName: nodes.Name(i), Steps: []fettlev1alpha1.MaintenanceStep{{Reboot: &fettlev1alpha1.EmptyStep{}}}},
+				Name: nodes.Name(i),
+				Spec: fettlev1alpha1.MaintenanceSpec{NodeName: nodes.Name(i), Steps: []fettlev1alpha1.MaintenanceStep{{Reboot: &fettlev1alpha1.EmptyStep{}}}},
 			})
 		}
 		expectBoots := func(when string, want ...int) {

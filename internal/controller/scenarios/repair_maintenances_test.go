@@ -142,7 +142,7 @@ func leavesANewNodeAlone(p *pool) {
 
 	p.Fleet.Stop()
 	p.remove("node/" + node)
-	must.NoError(p.t, p.Client.Create(p.t.Context(), &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: node, Labels: map[string]string{"pool": p.name}}}))
+	must.NoError(p.t, p.Client.Create(p.t.Context(), &corev1.Node{Name: node, Labels: map[string]string{"pool": p.name}}))
 	alone := await.All(p.history(node, "Cancelled/NodeGone reboot=Stopped"), p.inService(node))
 	p.awaitState("the repair to end", alone)
 	p.stays(alone)
@@ -154,8 +154,8 @@ func TestMaintenanceNoticesThatItsNodeVanishedBetweenLeaders(t *testing.T) {
 	simulate(t, func(t *testing.T, f *fixture) {
 		f.createNodes(t, 2)
 		m := &fettlev1alpha1.Maintenance{
-			ObjectMeta: metav1.ObjectMeta{Name: "hold"},
-			Spec:       fettlev1alpha1.MaintenanceSpec{NodeName: "n0", Steps: []fettlev1alpha1.MaintenanceStep{{Hold: &fettlev1alpha1.EmptyStep{}}}},
+			Name: "hold",
+			Spec: fettlev1alpha1.MaintenanceSpec{NodeName: "n0", Steps: []fettlev1alpha1.MaintenanceStep{{Hold: &fettlev1alpha1.EmptyStep{}}}},
 		}
 		f.create(t, m)
 		leader := f.startController(t)

@@ -35,7 +35,7 @@ type check = func(context.Context) error
 // blockDrain puts a pod on a node that keeps terminating until unblock is called.
 func (p *pool) blockDrain(node string) (unblock func()) {
 	p.t.Helper()
-	pod := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: metav1.NamespaceDefault, Name: node, Labels: map[string]string{ofDeployment: "1"}}, Spec: corev1.PodSpec{
+	pod := &corev1.Pod{Namespace: metav1.NamespaceDefault, Name: node, Labels: map[string]string{ofDeployment: "1"}, Spec: corev1.PodSpec{
 		NodeName: node, TerminationGracePeriodSeconds: new(int64(3600)), Containers: []corev1.Container{{Name: "job", Image: "job"}},
 	}}
 	p.awaitState("the pod to be accepted", func(ctx context.Context) error { return p.Client.Create(ctx, pod) }) // its ServiceAccount may not exist yet

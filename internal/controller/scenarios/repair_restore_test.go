@@ -5,7 +5,6 @@ import (
 	"time"
 
 	coordinationv1 "k8s.io/api/coordination/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
@@ -86,7 +85,7 @@ func TestRestoredRequestDoesNotRebootTheSuccessorOfItsNode(t *testing.T) {
 		p.leader.Stop()
 		must.NoError(p.t, p.KillNode(p.t.Context(), 0))
 		p.remove("node/" + node)
-		must.NoError(p.t, p.Client.Delete(p.t.Context(), &coordinationv1.Lease{ObjectMeta: metav1.ObjectMeta{Namespace: fettlev1alpha1.LeaseNamespace, Name: node}}))
+		must.NoError(p.t, p.Client.Delete(p.t.Context(), &coordinationv1.Lease{Namespace: fettlev1alpha1.LeaseNamespace, Name: node}))
 		p.start(fleet.Options{Nodes: 1, Work: rebootsInAMinute, Machines: "new"})
 		p.restore(saved)
 		p.awaitState("the result", p.history(node, "Succeeded/*"), p.inService(node))

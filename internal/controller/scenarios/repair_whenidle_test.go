@@ -24,8 +24,8 @@ func TestIdleRepairPassesAStuckJob(t *testing.T) {
 				p.f.patch(p.t, p.f.node(p.t, node), `{"metadata":{"finalizers":["`+nodemeta.KarpenterFinalizer+`"]}}`)
 				p.patch("fleetpolicy/default", "{podNonInterruptLabels: {matchLabels: {job: training}}}")
 				job := &corev1.Pod{
-					ObjectMeta: metav1.ObjectMeta{Namespace: metav1.NamespaceDefault, Name: "job", Labels: map[string]string{"job": "training"}, Finalizers: []string{"example.com/stuck"}},
-					Spec:       corev1.PodSpec{NodeName: node, Containers: []corev1.Container{{Name: "job", Image: "job"}}},
+					Namespace: metav1.NamespaceDefault, Name: "job", Labels: map[string]string{"job": "training"}, Finalizers: []string{"example.com/stuck"},
+					Spec: corev1.PodSpec{NodeName: node, Containers: []corev1.Container{{Name: "job", Image: "job"}}},
 				}
 				p.f.create(p.t, job)
 				p.policy("rules: [{name: gpu, whenIdle: true, when: [{check: " + gpuCheck + "}], steps: " + tc.steps + "}]")

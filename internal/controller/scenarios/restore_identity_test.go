@@ -11,7 +11,6 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/fettle-dev/fettle/test/await"
 	"github.com/fettle-dev/fettle/test/fleet"
@@ -25,7 +24,7 @@ func TestRestoreKeepsTheGateClosed(t *testing.T) {
 	for name, reversed := range map[string]bool{"the finished request returns first": false, "it returns last": true} {
 		t.Run(name, func(t *testing.T) {
 			simulateRestore(t, func(p *restorable) {
-				router := &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "router"}}
+				router := &corev1.ConfigMap{Namespace: "default", Name: "router"}
 				p.f.create(p.t, router.DeepCopy())
 				p.patch("fleetpolicy/default", "{disruption: {maxUnavailable: 1}, healthGate: {objects: [{apiVersion: v1, kind: ConfigMap, namespace: default, name: router}]}}")
 				p.start(fleet.Options{Nodes: 3, Work: rebootsInAMinute})

@@ -8,7 +8,6 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	apimeta "k8s.io/apimachinery/pkg/api/meta"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/intstr"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
@@ -93,7 +92,7 @@ func TestQueuedGrantIsReevaluated(t *testing.T) {
 		f.create(t, earlier)
 		f.settle()
 
-		f.create(t, &fettlev1alpha1.FleetPolicy{ObjectMeta: metav1.ObjectMeta{Name: fettlev1alpha1.FleetPolicyName},
+		f.create(t, &fettlev1alpha1.FleetPolicy{Name: fettlev1alpha1.FleetPolicyName,
 			Spec: fettlev1alpha1.FleetPolicySpec{Disruption: &fettlev1alpha1.DisruptionPolicy{MaxUnavailable: intstr.FromInt32(2)}}})
 		f.agents.setBehavior("n1", neverFinishes)
 		f.agents.setBehavior("n5", neverFinishes)

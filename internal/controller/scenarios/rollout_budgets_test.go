@@ -9,7 +9,6 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/intstr"
 	"k8s.io/apimachinery/pkg/watch"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -77,7 +76,7 @@ func TestBudgetsAreRespectedWithSlowWatches(t *testing.T) {
 			return ok && p != nil && p.Admission.Outcome == ""
 		})
 		f.createNodes(t, nodes)
-		f.create(t, &fettlev1alpha1.FleetPolicy{ObjectMeta: metav1.ObjectMeta{Name: fettlev1alpha1.FleetPolicyName},
+		f.create(t, &fettlev1alpha1.FleetPolicy{Name: fettlev1alpha1.FleetPolicyName,
 			Spec: fettlev1alpha1.FleetPolicySpec{Disruption: &fettlev1alpha1.DisruptionPolicy{MaxUnavailable: intstr.FromInt32(budget)}}},
 			nodeWright("loud", withInterrupt, withBudget(budget)))
 		first := f.startController(t)
@@ -114,7 +113,7 @@ func TestFleetPolicyLimitsUnavailableNodes(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(t *testing.T, f *fixture) {
 		f.createNodes(t, 4, withOldCordon(3))
-		f.create(t, &fettlev1alpha1.FleetPolicy{ObjectMeta: metav1.ObjectMeta{Name: fettlev1alpha1.FleetPolicyName},
+		f.create(t, &fettlev1alpha1.FleetPolicy{Name: fettlev1alpha1.FleetPolicyName,
 			Spec: fettlev1alpha1.FleetPolicySpec{Disruption: &fettlev1alpha1.DisruptionPolicy{MaxUnavailable: intstr.FromInt32(2)}}})
 		for i := range 4 {
 			f.agents.setBehavior(fmt.Sprintf("n%d", i), neverFinishes)
@@ -172,7 +171,7 @@ func TestDisruptionReportsBudgetUsage(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(t *testing.T, f *fixture) {
 		f.createNodes(t, 3, withOldCordon(0))
-		policy := &fettlev1alpha1.FleetPolicy{ObjectMeta: metav1.ObjectMeta{Name: fettlev1alpha1.FleetPolicyName},
+		policy := &fettlev1alpha1.FleetPolicy{Name: fettlev1alpha1.FleetPolicyName,
 			Spec: fettlev1alpha1.FleetPolicySpec{Disruption: &fettlev1alpha1.DisruptionPolicy{MaxUnavailable: intstr.FromInt32(1)}}}
 		f.create(t, policy, nodeWright("calm"), nodeWright("loud", withInterrupt))
 		f.startController(t)
@@ -200,7 +199,7 @@ func TestAddedInterruptIsCheckedAgainstBudget(t *testing.T) {
 	simulate(t, func(t *testing.T, f *fixture) {
 		f.createNodes(t, 2)
 		f.agents.slow.Store(true)
-		f.create(t, nodeWright("calm"), &fettlev1alpha1.FleetPolicy{ObjectMeta: metav1.ObjectMeta{Name: fettlev1alpha1.FleetPolicyName},
+		f.create(t, nodeWright("calm"), &fettlev1alpha1.FleetPolicy{Name: fettlev1alpha1.FleetPolicyName,
 			Spec: fettlev1alpha1.FleetPolicySpec{Disruption: &fettlev1alpha1.DisruptionPolicy{MaxUnavailable: intstr.FromInt32(1)}}})
 		f.startController(t)
 		await.That(t, "both nodes to be admitted", func() bool { return f.admissionOf(t, "n0", "calm") != nil && f.admissionOf(t, "n1", "calm") != nil })

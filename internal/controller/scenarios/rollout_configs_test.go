@@ -6,7 +6,6 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	eventsv1 "k8s.io/api/events/v1"
 	apimeta "k8s.io/apimachinery/pkg/api/meta"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
@@ -127,7 +126,7 @@ func configChangeIsDeferred(t *testing.T, f *fixture) {
 			p.Packages[i].Stage, p.Packages[i].State = "apply", "in_progress"
 		}
 	})
-	f.create(t, &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Namespace: namespace, Name: "calm-tuning-1.0.0"}, Data: map[string]string{"a.conf": "of another controller"}})
+	f.create(t, &corev1.ConfigMap{Namespace: namespace, Name: "calm-tuning-1.0.0", Data: map[string]string{"a.conf": "of another controller"}})
 	f.create(t, nodeWright("calm", config("1")))
 	f.startController(t)
 	activeValue := func() string {
@@ -184,8 +183,8 @@ func TestSecretsAreSealed(t *testing.T) {
 			t.Error("the node was admitted without its Secret")
 		}
 		f.create(t,
-			&corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: namespace, Name: "token"}, Data: map[string][]byte{"value": []byte("hush")}},
-			&corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: namespace, Name: "pull"}, Type: corev1.SecretTypeDockerConfigJson,
+			&corev1.Secret{Namespace: namespace, Name: "token", Data: map[string][]byte{"value": []byte("hush")}},
+			&corev1.Secret{Namespace: namespace, Name: "pull", Type: corev1.SecretTypeDockerConfigJson,
 				Data: map[string][]byte{corev1.DockerConfigJsonKey: []byte(`{"auths":{}}`)}})
 		f.agents.setBehavior("n0", func(_ *fettlev1alpha1.PlannedWork, p *fettlev1alpha1.WorkProgress) {
 			p.Status = nodewrightv1alpha1.StatusComplete // only the test has the key

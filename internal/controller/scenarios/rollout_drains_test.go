@@ -73,9 +73,9 @@ func TestDrainWaitsForVolumesUntilTimeout(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(t *testing.T, f *fixture) {
 		f.createNodes(t, 1)
-		volume := &storagev1.VolumeAttachment{ObjectMeta: metav1.ObjectMeta{Name: "csi-data"}, Spec: storagev1.VolumeAttachmentSpec{
+		volume := &storagev1.VolumeAttachment{Name: "csi-data", Spec: storagev1.VolumeAttachmentSpec{
 			Attacher: "csi.example.com", NodeName: "n0", Source: storagev1.VolumeAttachmentSource{PersistentVolumeName: new("data")}}}
-		csi := &storagev1.CSINode{ObjectMeta: metav1.ObjectMeta{Name: "n0"}, Spec: storagev1.CSINodeSpec{Drivers: []storagev1.CSINodeDriver{{Name: "csi.example.com", NodeID: "n0"}}}}
+		csi := &storagev1.CSINode{Name: "n0", Spec: storagev1.CSINodeSpec{Drivers: []storagev1.CSINodeDriver{{Name: "csi.example.com", NodeID: "n0"}}}}
 		f.create(t, volume, csi)
 		f.create(t, nodeWright("loud", withInterrupt))
 		f.startController(t)

@@ -25,7 +25,7 @@ import (
 
 // nodeWright returns a NodeWright with one package.
 func nodeWright(name string, changes ...func(*nodewrightv1alpha1.NodeWrightSpec)) *nodewrightv1alpha1.NodeWright {
-	nw := &nodewrightv1alpha1.NodeWright{ObjectMeta: metav1.ObjectMeta{Name: name}}
+	nw := &nodewrightv1alpha1.NodeWright{Name: name}
 	nw.Spec.NodeSelectors = metav1.LabelSelector{MatchLabels: map[string]string{"pool": "a"}}
 	nw.Spec.Packages = map[string]nodewrightv1alpha1.Package{"tuning": {Version: "1.0.0", Image: "example.com/tuning"}}
 	for _, change := range changes {
@@ -97,9 +97,9 @@ func (f *fixture) admissionOf(t *testing.T, node, nodeWright string) *fettlev1al
 // batchedPolicy returns a policy that rolls out one node at a time and halts after the first failure. A failed node
 // keeps its slot.
 func batchedPolicy(name string) *nodewrightv1alpha1.DeploymentPolicy {
-	p := &nodewrightv1alpha1.DeploymentPolicy{ObjectMeta: metav1.ObjectMeta{Name: name}}
+	p := &nodewrightv1alpha1.DeploymentPolicy{Name: name}
 	p.Spec.Default.Budget.Count = new(int32(2))
-	p.Spec.Default.Strategy.Fixed = &nodewrightv1alpha1.FixedStrategy{BatchLimits: nodewrightv1alpha1.BatchLimits{InitialBatch: 1, BatchThreshold: 100, FailureThreshold: new(int32(1)), SafetyLimit: 50}}
+	p.Spec.Default.Strategy.Fixed = &nodewrightv1alpha1.FixedStrategy{InitialBatch: 1, BatchThreshold: 100, FailureThreshold: new(int32(1)), SafetyLimit: 50}
 	return p
 }
 
@@ -109,7 +109,7 @@ func withPolicy(policy string) func(*nodewrightv1alpha1.NodeWrightSpec) {
 
 func (f *fixture) runOperation(t *testing.T, spec fettlev1alpha1.OperationSpec) {
 	t.Helper()
-	op := &fettlev1alpha1.Operation{ObjectMeta: metav1.ObjectMeta{GenerateName: "op-"}, Spec: spec}
+	op := &fettlev1alpha1.Operation{GenerateName: "op-", Spec: spec}
 	f.create(t, op)
 	await.That(t, fmt.Sprintf("Operation %+v to finish", spec), func() bool {
 		if err := f.Get(t.Context(), client.ObjectKeyFromObject(op), op); err != nil {
@@ -132,7 +132,7 @@ func (f *fixture) awaitCondition(t *testing.T, nodeWright, condition, reason str
 
 func (f *fixture) createPod(t *testing.T, name, node string, finalizers ...string) *corev1.Pod {
 	t.Helper()
-	p := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: namespace, Name: name, Labels: map[string]string{"app": name, ofDeployment: "1"}, Finalizers: finalizers}, Spec: corev1.PodSpec{
+	p := &corev1.Pod{Namespace: namespace, Name: name, Labels: map[string]string{"app": name, ofDeployment: "1"}, Finalizers: finalizers, Spec: corev1.PodSpec{
 		NodeName: node, TerminationGracePeriodSeconds: new(int64(0)), Containers: []corev1.Container{{Name: "main", Image: "example.com/web"}}}}
 	f.create(t, p)
 	return p
@@ -147,7 +147,7 @@ func (f *fixture) createUnevictablePod(t *testing.T, name, node string) *corev1.
 	if err := f.Status().Update(t.Context(), p); err != nil {
 		t.Fatal(err)
 	}
-	b := &policyv1.PodDisruptionBudget{ObjectMeta: metav1.ObjectMeta{Namespace: namespace, Name: name}, Spec: policyv1.PodDisruptionBudgetSpec{
+	b := &policyv1.PodDisruptionBudget{Namespace: namespace, Name: name, Spec: policyv1.PodDisruptionBudgetSpec{
 		MinAvailable: new(intstr.FromInt32(1)), Selector: &metav1.LabelSelector{MatchLabels: p.Labels}}}
 	f.create(t, b)
 	await.That(t, "the budget to count the pod", func() bool {

@@ -10,7 +10,6 @@ import (
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	apimeta "k8s.io/apimachinery/pkg/api/meta"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
@@ -24,7 +23,7 @@ import (
 // setRouter creates or changes the object that routerGatePolicy requires, and lets the controller see it.
 func (f *fixture) setRouter(t *testing.T, available int32) {
 	t.Helper()
-	router := &appsv1.Deployment{ObjectMeta: metav1.ObjectMeta{Namespace: "inference", Name: "router"}}
+	router := &appsv1.Deployment{Namespace: "inference", Name: "router"}
 	must.NoError(t, client.IgnoreAlreadyExists(f.Create(t.Context(), router.DeepCopy())))
 	router.Status = appsv1.DeploymentStatus{
 		ObservedGeneration: 1, Replicas: 1, UpdatedReplicas: 1, ReadyReplicas: available, AvailableReplicas: available,
@@ -38,7 +37,7 @@ func (f *fixture) setRouter(t *testing.T, available int32) {
 const gateTimeout = 10 * time.Minute
 
 func routerGatePolicy() *fettlev1alpha1.FleetPolicy {
-	policy := &fettlev1alpha1.FleetPolicy{ObjectMeta: metav1.ObjectMeta{Name: fettlev1alpha1.FleetPolicyName}}
+	policy := &fettlev1alpha1.FleetPolicy{Name: fettlev1alpha1.FleetPolicyName}
 	policy.Spec.HealthGate = &fettlev1alpha1.HealthGate{
 		Objects: []fettlev1alpha1.GateObject{{APIVersion: "apps/v1", Kind: "Deployment", Namespace: "inference", Name: "router"}}}
 	return policy
@@ -83,7 +82,7 @@ func TestRolloutWaitsForHealthGate(t *testing.T) {
 	simulate(t, func(t *testing.T, f *fixture) {
 		f.createNodes(t, 2)
 		f.setCondition(t, "n0", "fettle.dev/Healthy", "True")
-		f.create(t, batchedPolicy("careful"), &fettlev1alpha1.FleetPolicy{ObjectMeta: metav1.ObjectMeta{Name: fettlev1alpha1.FleetPolicyName},
+		f.create(t, batchedPolicy("careful"), &fettlev1alpha1.FleetPolicy{Name: fettlev1alpha1.FleetPolicyName,
 			Spec: fettlev1alpha1.FleetPolicySpec{HealthGate: &fettlev1alpha1.HealthGate{}}})
 		f.agents.setBehavior("n0", func(planned *fettlev1alpha1.PlannedWork, _ *fettlev1alpha1.WorkProgress) {
 			if planned.Admission.Drained && planned.Admission.Outcome == "" {

@@ -39,7 +39,7 @@ func rolloutCompletesAndSurvivesLeaderChange(t *testing.T, f *fixture) {
 	})
 
 	f.create(t, nodeWright("loud", withInterrupt, withBudget(1)))
-	f.create(t, &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: namespace, Name: "busy"}, Spec: corev1.PodSpec{
+	f.create(t, &corev1.Pod{Namespace: namespace, Name: "busy", Spec: corev1.PodSpec{
 		NodeName: "n1", TerminationGracePeriodSeconds: new(int64(0)), Containers: []corev1.Container{{Name: "main", Image: "example.com/web"}}}})
 	f.awaitStatus(t, "loud", nodewrightv1alpha1.StatusComplete, "3/3")
 	for _, node := range []string{"n0", "n1", "n2"} {

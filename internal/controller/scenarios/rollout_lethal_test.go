@@ -71,9 +71,8 @@ func TestHarmedNodeThatIsDeletedWhileItWaitsHaltsTheRollout(t *testing.T) {
 		must.NoError(t, f.Get(t.Context(), client.ObjectKey{Name: p.name}, nw))
 		must.NoError(t, f.Patch(t.Context(), nw, client.RawPatch(types.MergePatchType, []byte(`{"metadata":{"finalizers":null}}`))))
 		must.NoError(t, f.Delete(t.Context(), nw))
-		nw = &nodewrightv1alpha1.NodeWright{Spec: nw.Spec, ObjectMeta: metav1.ObjectMeta{
-			Name: p.name, Annotations: map[string]string{nodewrightv1alpha1.PauseAnnotation: "true"},
-		}}
+		nw = &nodewrightv1alpha1.NodeWright{Spec: nw.Spec,
+			Name: p.name, Annotations: map[string]string{nodewrightv1alpha1.PauseAnnotation: "true"}}
 		f.create(t, nw)
 		leader := f.startController(t)
 		time.Sleep(5 * time.Minute)

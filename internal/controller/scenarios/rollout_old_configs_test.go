@@ -89,7 +89,7 @@ func TestOnlyUnusedPackageConfigsAreDeleted(t *testing.T) {
 		}})
 		p.startConfigured(1)
 		for _, name := range []string{"notes", view.FailuresName("deleted")} {
-			f.create(t, &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Namespace: namespace, Name: name, Labels: map[string]string{view.ConfigLabel: "set"}}})
+			f.create(t, &corev1.ConfigMap{Namespace: namespace, Name: name, Labels: map[string]string{view.ConfigLabel: "set"}})
 		}
 		f.create(t, nodeWright("no-nodes", withConfig("tuning", "1")))
 		f.edit(t, "set", func(nw *nodewrightv1alpha1.NodeWright) { withConfig("renamed", "1")(&nw.Spec) })

@@ -27,7 +27,7 @@ func TestProtectedPodTimeout(t *testing.T) {
 	waitOut := func(t *testing.T, f *fixture, then nodewrightv1alpha1.OnTimeout) *corev1.Pod {
 		f.createNodes(t, 2)
 		pod := f.createPod(t, "training", "n0")
-		other := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: namespace, Name: "other", Labels: pod.Labels}, Spec: *pod.Spec.DeepCopy()}
+		other := &corev1.Pod{Namespace: namespace, Name: "other", Labels: pod.Labels, Spec: *pod.Spec.DeepCopy()}
 		other.Spec.NodeName = "n1" // an idle node would go first
 		f.create(t, other, nodeWright("loud", withInterrupt, withBudget(1), func(spec *nodewrightv1alpha1.NodeWrightSpec) {
 			spec.PodNonInterruptLabels.MatchLabels = pod.Labels

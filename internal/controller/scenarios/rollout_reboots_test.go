@@ -9,7 +9,6 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
@@ -143,7 +142,7 @@ func (f *fixture) rebootByRollout(t *testing.T, name string) (*agent, <-chan *co
 	n := f.addNode(t, name, name)
 	f.reportBoot(t, n, "boot-1")
 	a := f.startAgent(t, n, nil)
-	nw := &nodewrightv1alpha1.NodeWright{ObjectMeta: metav1.ObjectMeta{Name: name}}
+	nw := &nodewrightv1alpha1.NodeWright{Name: name}
 	nw.Spec.NodeSelectors.MatchLabels = map[string]string{"pool": name}
 	nw.Spec.Packages = map[string]nodewrightv1alpha1.Package{"driver": {Version: "1.0.0", Image: "example.com/driver",
 		Interrupt: &nodewrightv1alpha1.Interrupt{Type: nodewrightv1alpha1.InterruptReboot}}}

@@ -8,7 +8,6 @@ import (
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	apimeta "k8s.io/apimachinery/pkg/api/meta"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
@@ -204,7 +203,7 @@ func TestRolloutsReportNoFalseSuccess(t *testing.T) {
 		f.setRouter(t, 1)
 		f.create(t, nodeWright("calm", withBudget(1)))
 		await.That(t, "the first node is admitted", func() bool { return f.admissionOf(t, "n0", "calm") != nil })
-		must.NoError(t, f.Delete(t.Context(), &appsv1.Deployment{ObjectMeta: metav1.ObjectMeta{Namespace: "inference", Name: "router"}}))
+		must.NoError(t, f.Delete(t.Context(), &appsv1.Deployment{Namespace: "inference", Name: "router"}))
 		p.awaitState("the reason", p.contains("nodewright/calm", `{.status.conditions[?(@.type=="`+status.PolicyHolds+`")].message}`, "router does not exist"))
 		p.label("n0", nodewrightv1alpha1.IgnoreLabel, "true") // frees its slot
 		p.stays(p.shows("hostwork/n1", "{.spec.work}", ""))

@@ -68,8 +68,8 @@ func drainsWorkloads(t *testing.T, f *fixture) {
 // readyNode returns a ready node with capacity for pods.
 func readyNode(name, pool string, cordoned bool) *corev1.Node {
 	return &corev1.Node{
-		ObjectMeta: metav1.ObjectMeta{Name: name, Labels: map[string]string{"pool": pool}},
-		Spec:       corev1.NodeSpec{Unschedulable: cordoned},
+		Name: name, Labels: map[string]string{"pool": pool},
+		Spec: corev1.NodeSpec{Unschedulable: cordoned},
 		Status: corev1.NodeStatus{
 			Capacity:   corev1.ResourceList{corev1.ResourcePods: resource.MustParse("10")},
 			Conditions: []corev1.NodeCondition{{Type: corev1.NodeReady, Status: corev1.ConditionTrue}},

@@ -12,7 +12,6 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/yaml"
 
 	readinessv1alpha1 "github.com/fettle-dev/fettle/api/readiness/v1alpha1"
@@ -117,7 +116,7 @@ var documentedBehaviour = map[string]func(t *testing.T, f *fixture, selected map
 		f.createLabelledNode(t, "kernel", selected)
 		f.waitForTaints(t, "kernel", taint) // the node is new and does not have the condition yet
 		heartbeat := func(at time.Time) {
-			n := &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "kernel"}}
+			n := &corev1.Node{Name: "kernel"}
 			f.patch(t, n, fmt.Sprintf(`{"status":{"conditions":[{"type":"KernelDeadlock","status":"False","reason":"Test","message":"test","lastHeartbeatTime":%q}]}}`,
 				at.UTC().Format(time.RFC3339)), "status")
 		}

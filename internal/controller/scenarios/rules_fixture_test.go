@@ -8,7 +8,6 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	readinessv1alpha1 "github.com/fettle-dev/fettle/api/readiness/v1alpha1"
@@ -31,7 +30,7 @@ func (f *fixture) getRule(t *testing.T, name string) *readinessv1alpha1.NodeRead
 func (f *fixture) createRule(t *testing.T, name, pool string, changes ...func(*readinessv1alpha1.NodeReadinessRule)) *readinessv1alpha1.NodeReadinessRule {
 	t.Helper()
 	r := &readinessv1alpha1.NodeReadinessRule{
-		ObjectMeta: metav1.ObjectMeta{Name: name},
+		Name: name,
 		Spec: readinessv1alpha1.NodeReadinessRuleSpec{
 			NodeSelector:    readinessv1alpha1.NodeSelector{MatchLabels: map[string]readinessv1alpha1.LabelValue{"pool": readinessv1alpha1.LabelValue(pool)}},
 			Conditions:      []readinessv1alpha1.ConditionRequirement{{Type: "example.com/Network", RequiredStatus: "True"}},

@@ -50,7 +50,7 @@ func suspend(is bool) func(*rule) { return func(r *rule) { r.Spec.Suspend = is }
 // setHeartbeat updates only the heartbeat time of a node condition.
 func (f *fixture) setHeartbeat(t *testing.T, node, conditionType string, at time.Time) {
 	t.Helper()
-	n := &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: node}}
+	n := &corev1.Node{Name: node}
 	f.patch(t, n, fmt.Sprintf(`{"status":{"conditions":[{"type":%q,"lastHeartbeatTime":%q}]}}`, conditionType, at.UTC().Format(time.RFC3339)), "status")
 }
 
@@ -77,7 +77,7 @@ func (f *fixture) editRule(t *testing.T, name string, change func(*readinessv1al
 // createLabelledNode creates a node with the given labels.
 func (f *fixture) createLabelledNode(t *testing.T, name string, labels map[string]string) *corev1.Node {
 	t.Helper()
-	n := &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: name, Labels: labels}}
+	n := &corev1.Node{Name: name, Labels: labels}
 	must.NoError(t, f.Create(t.Context(), n))
 	return n
 }

@@ -28,7 +28,7 @@ func (f *fixture) startReporter(t *testing.T, node, conditionType string) (stop 
 		for beat := time.Unix(0, 0).UTC(); ; beat = beat.Add(time.Second) {
 			patch := fmt.Sprintf(`{"status":{"conditions":[{"type":%q,"status":"True","reason":"Test","message":"test","lastHeartbeatTime":%q}]}}`, conditionType, beat.Format(time.RFC3339))
 			bounded, end := context.WithTimeout(ctx, 5*time.Second)
-			_ = f.Status().Patch(bounded, &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: node}}, client.RawPatch(types.StrategicMergePatchType, []byte(patch)))
+			_ = f.Status().Patch(bounded, &corev1.Node{Name: node}, client.RawPatch(types.StrategicMergePatchType, []byte(patch)))
 			end()
 			select {
 			case <-ctx.Done():
@@ -50,8 +50,8 @@ func (f *fixture) simulatePastOutage(t *testing.T, node string, lasted time.Dura
 	f.patch(t, f.addNode(t, node, node), fmt.Sprintf(`{"status":{"conditions":[{"type":%q,"status":"True","lastHeartbeatTime":%q},{"type":"Ready","status":"True","lastHeartbeatTime":%q}]}}`,
 		network, now.Add(-lasted).Format(time.RFC3339), now.Format(time.RFC3339)), "status")
 	if err := f.Create(t.Context(), &coordinationv1.Lease{
-		ObjectMeta: metav1.ObjectMeta{Namespace: fettlev1alpha1.LeaseNamespace, Name: fettlev1alpha1.CanaryLease},
-		Spec:       coordinationv1.LeaseSpec{RenewTime: &metav1.MicroTime{Time: now.Add(-lasted)}},
+		Namespace: fettlev1alpha1.LeaseNamespace, Name: fettlev1alpha1.CanaryLease,
+		Spec: coordinationv1.LeaseSpec{RenewTime: &metav1.MicroTime{Time: now.Add(-lasted)}},
 	}); err != nil {
 		t.Fatal(err)
 	}

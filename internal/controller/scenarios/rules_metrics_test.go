@@ -28,8 +28,8 @@ func scrape(t *testing.T, registry *prometheus.Registry) map[string]string {
 	}
 	samples := map[string]string{}
 	for line := range strings.Lines(out.String()) {
-		if i := strings.LastIndexByte(line, ' '); i > 0 && line[0] != '#' {
-			samples[line[:i]] = strings.TrimSpace(line[i:])
+		if series, value, found := strings.CutLast(line, " "); found && line[0] != '#' {
+			samples[series] = strings.TrimSpace(value)
 		}
 	}
 	return samples

@@ -28,7 +28,7 @@ func (m *model) createNode() bool {
 		return false
 	}
 	pool := pick(m, modelPools)
-	n := &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: name, Labels: map[string]string{"pool": pool}}}
+	n := &corev1.Node{Name: name, Labels: map[string]string{"pool": pool}}
 	initial := newNodeState()
 	if m.chance(30) { // a taint that the kubelet registers with
 		taint := corev1.Taint{Key: pick(m, modelKeys), Effect: pick(m, effects[:3]), Value: "registered"}
@@ -61,7 +61,7 @@ func (m *model) deleteNode() bool {
 	if name == "" {
 		return false
 	}
-	must.NoError(m.t, m.Delete(m.t.Context(), &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: name}}))
+	must.NoError(m.t, m.Delete(m.t.Context(), &corev1.Node{Name: name}))
 	delete(m.nodes, name)
 	return m.logStep("node %s is deleted", name)
 }
@@ -72,7 +72,7 @@ func (m *model) relabel() bool {
 		return false
 	}
 	b, pool := m.nodes[name], pick(m, modelPools)
-	m.patch(m.t, &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: name}}, fmt.Sprintf(`{"metadata":{"labels":{"pool":%q}}}`, pool))
+	m.patch(m.t, &corev1.Node{Name: name}, fmt.Sprintf(`{"metadata":{"labels":{"pool":%q}}}`, pool))
 	b.update(pool, b.now.statuses)
 	return m.logStep("node %s moves to pool %s", name, pool)
 }
@@ -93,7 +93,7 @@ func (m *model) reboot() bool {
 
 // toggleGate creates or deletes the object that rules require.
 func (m *model) toggleGate() bool {
-	gate := &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Namespace: metav1.NamespaceDefault, Name: modelGate}}
+	gate := &corev1.ConfigMap{Namespace: metav1.NamespaceDefault, Name: modelGate}
 	if m.gate = !m.gate; m.gate {
 		must.NoError(m.t, m.Create(m.t.Context(), gate))
 	} else {
@@ -128,7 +128,7 @@ func (m *model) dropCondition() bool {
 	b := m.nodes[name]
 	conditionType := pick(m, slices.Sorted(maps.Keys(b.now.statuses)))
 	patch := fmt.Sprintf(`{"status":{"conditions":[{"type":%q,"$patch":"delete"}]}}`, conditionType)
-	m.patch(m.t, &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: name}}, patch, "status")
+	m.patch(m.t, &corev1.Node{Name: name}, patch, "status")
 	next := maps.Clone(b.now.statuses)
 	delete(next, conditionType)
 	b.update(b.now.pool, next)

@@ -78,7 +78,7 @@ func (m *model) addRule() bool {
 	if slices.ContainsFunc(m.rules, func(r *rule) bool { return r.Name == name }) {
 		return false
 	}
-	r := &rule{ObjectMeta: metav1.ObjectMeta{Name: name}, Spec: m.randomSpec()}
+	r := &rule{Name: name, Spec: m.randomSpec()}
 	must.NoError(m.t, m.Create(m.t.Context(), r))
 	m.names[string(r.UID)] = name
 	m.setRules(append(slices.Clone(m.rules), r))

@@ -12,7 +12,6 @@ import (
 
 	coordinationv1 "k8s.io/api/coordination/v1"
 	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/intstr"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
@@ -320,7 +319,7 @@ func (m *model) handOver() bool {
 // killLeader also deletes the leader Lease, so that the next controller works during the same burst.
 func (m *model) killLeader() {
 	m.running.kill()
-	lease := &coordinationv1.Lease{ObjectMeta: metav1.ObjectMeta{Namespace: namespace, Name: controller.LeaderLease}}
+	lease := &coordinationv1.Lease{Namespace: namespace, Name: controller.LeaderLease}
 	m.failWithHistory(client.IgnoreNotFound(m.Delete(m.t.Context(), lease)))
 }
 

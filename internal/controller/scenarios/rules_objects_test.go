@@ -61,7 +61,7 @@ func (f *fixture) waitForRelease(t *testing.T, node, rule string) {
 }
 
 func configMap(name string) *corev1.ConfigMap {
-	return &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Namespace: metav1.NamespaceDefault, Name: name}}
+	return &corev1.ConfigMap{Namespace: metav1.NamespaceDefault, Name: name}
 }
 
 func configMapExists(name string) readinessv1alpha1.ObjectRequirement {

@@ -172,7 +172,7 @@ func TestRuleWarnsWhileAReporterDoesNotTolerateItsTaint(t *testing.T) {
 		}
 		labels := map[string]string{"app": "npd"}
 		ds := &appsv1.DaemonSet{
-			ObjectMeta: metav1.ObjectMeta{Name: "npd", Namespace: "kube-system"},
+			Name: "npd", Namespace: "kube-system",
 			Spec: appsv1.DaemonSetSpec{
 				Selector: &metav1.LabelSelector{MatchLabels: labels},
 				Template: corev1.PodTemplateSpec{

@@ -9,7 +9,6 @@ import (
 	"testing"
 
 	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
@@ -252,7 +251,7 @@ func TestTaintRecordOverflow(t *testing.T) {
 			return !taints.ReadRecord(n).HasOwner(r.UID), ""
 		})
 		for i := 1; i < many-1; i += 2 {
-			must.NoError(t, f.Delete(t.Context(), &rule{ObjectMeta: metav1.ObjectMeta{Name: name(i)}}))
+			must.NoError(t, f.Delete(t.Context(), &rule{Name: name(i)}))
 		}
 		f.waitForRuleStatus(t, failing, "True", readiness.ReasonEnforced, readinessv1alpha1.NodeCounts{Selected: 1, Held: 1})
 		if size := len(f.node(t, "full").Annotations[taints.RecordAnnotation]); size > taints.MaxRecord {

@@ -8,7 +8,6 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	readinessv1alpha1 "github.com/fettle-dev/fettle/api/readiness/v1alpha1"
@@ -28,8 +27,8 @@ func TestUpstreamRules(t *testing.T) {
 		node := func(t *testing.T, name, group string, taints ...corev1.Taint) *corev1.Node {
 			t.Helper()
 			n := &corev1.Node{
-				ObjectMeta: metav1.ObjectMeta{Name: name, Labels: map[string]string{"upstream": group}},
-				Spec:       corev1.NodeSpec{Taints: taints},
+				Name: name, Labels: map[string]string{"upstream": group},
+				Spec: corev1.NodeSpec{Taints: taints},
 			}
 			must.NoError(t, f.Create(t.Context(), n))
 			return n
@@ -111,8 +110,8 @@ func TestUpstreamRules(t *testing.T) {
 		})
 
 		step(t, "a legacy marker with the rule's name is still accepted", func() {
-			n := &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "legacy", Labels: map[string]string{"upstream": "bootstrap"},
-				Annotations: map[string]string{"readiness.k8s.io/bootstrap-completed-upstream-bootstrap": "true"}}}
+			n := &corev1.Node{Name: "legacy", Labels: map[string]string{"upstream": "bootstrap"},
+				Annotations: map[string]string{"readiness.k8s.io/bootstrap-completed-upstream-bootstrap": "true"}}
 			must.NoError(t, f.Create(t.Context(), n))
 			marker := "readiness.k8s.io/bootstrap-completed-" + string(f.getRule(t, "upstream-bootstrap").UID)
 			f.waiter().Observed(t, "the marker moves to the rule's UID", func() (bool, string) {

@@ -82,18 +82,18 @@ func decide(k kind, source, target *unstructured.Unstructured) decision {
 	switch {
 	case hadTarget(previous) && (target == nil || target.GetDeletionTimestamp() != nil):
 		// Importing it again would reinstall the packages that the deletion uninstalls.
-		return decision{outcome: outcome{reason: reasonDeleted, message: name + " was deleted, so this Skyhook has no effect; delete it, and create it again to repeat the import"}}
+		return decision{reason: reasonDeleted, message: name + " was deleted, so this Skyhook has no effect; delete it, and create it again to repeat the import"}
 	case target == nil:
 		return decideCreate(k, source)
 	case target.GetDeletionTimestamp() != nil:
-		return decision{outcome: outcome{reason: reasonWaiting, message: "an earlier " + name + " is being deleted"}}
+		return decision{reason: reasonWaiting, message: "an earlier " + name + " is being deleted"}
 	}
 	same := reflect.DeepEqual(specOf(source), specOf(target))
 	if last, ours := readRecord(target); ours && previous != reasonDeleted && previous != reasonNameTaken {
 		return decideUpdate(k, source, target, last, same)
 	}
-	return decision{outcome: outcome{reason: reasonNameTaken, inSync: same, message: name +
-		" was not created by Fettle's import and is left unchanged; the spec and the annotations of this legacy object have no effect, so delete it"}}
+	return decision{reason: reasonNameTaken, inSync: same, message: name +
+		" was not created by Fettle's import and is left unchanged; the spec and the annotations of this legacy object have no effect, so delete it"}
 }
 
 func imported(k kind, name string) outcome {

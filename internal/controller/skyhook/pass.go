@@ -91,7 +91,7 @@ func (p *pass) importOne(ctx context.Context, k kind, source, target *unstructur
 	}
 	d := decide(k, source, target)
 	if target == nil && d.write != nil && p.missing != nil && priorityOf(p.missing) < priorityOf(source) {
-		d = decision{outcome: outcome{reason: reasonWaiting, message: "Skyhook " + p.missing.GetName() + " runs first and is not imported; correct, disable or delete it"}}
+		d = decision{reason: reasonWaiting, message: "Skyhook " + p.missing.GetName() + " runs first and is not imported; correct, disable or delete it"}
 	}
 	o, target, err := p.execute(ctx, k, source, target, d)
 	if k == skyhooks && p.missing == nil && !hadTarget(o.reason) && !nodewrightv1alpha1.IsDisabled(source.GetAnnotations()) {

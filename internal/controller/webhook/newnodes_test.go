@@ -7,7 +7,6 @@ import (
 	"testing"
 
 	jsonpatch "gopkg.in/evanphx/json-patch.v4"
-	admissionv1 "k8s.io/api/admission/v1"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
@@ -33,7 +32,7 @@ func (r rules) List(_ context.Context, list client.ObjectList, _ ...client.ListO
 
 func aRule(name string, changes ...func(*readinessv1alpha1.NodeReadinessRule)) readinessv1alpha1.NodeReadinessRule {
 	r := readinessv1alpha1.NodeReadinessRule{
-		ObjectMeta: metav1.ObjectMeta{Name: name, UID: types.UID("uid-" + name)},
+		Name: name, UID: types.UID("uid-" + name),
 		Spec: readinessv1alpha1.NodeReadinessRuleSpec{
 			NodeSelector:  readinessv1alpha1.NodeSelector{MatchLabels: map[string]readinessv1alpha1.LabelValue{"pool": "a"}},
 			Taint:         readinessv1alpha1.TaintSpec{Key: "r.example.com/" + name, Value: "pending", Effect: "NoSchedule"},
@@ -47,7 +46,7 @@ func aRule(name string, changes ...func(*readinessv1alpha1.NodeReadinessRule)) r
 }
 
 func requestFor(raw string) admission.Request {
-	return admission.Request{AdmissionRequest: admissionv1.AdmissionRequest{Object: runtime.RawExtension{Raw: []byte(raw)}}}
+	return admission.Request{Object: runtime.RawExtension{Raw: []byte(raw)}}
 }
 
 // applyResponse returns the Node after applying the response's patches, as the API server would.

@@ -149,7 +149,7 @@ func validationResponse(request admission.Request, name string, errs field.Error
 }
 
 func deny(statusErr *apierrors.StatusError) admission.Response {
-	return admission.Response{AdmissionResponse: admissionv1.AdmissionResponse{Allowed: false, Result: &statusErr.ErrStatus}}
+	return admission.Response{Allowed: false, Result: &statusErr.ErrStatus}
 }
 
 func resourceOf(request admission.Request) schema.GroupResource {

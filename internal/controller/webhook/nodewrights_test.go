@@ -51,7 +51,7 @@ func (c cluster) List(_ context.Context, list client.ObjectList, _ ...client.Lis
 
 func aNodeWright(changes ...func(*nodewrightv1alpha1.NodeWright)) *nodewrightv1alpha1.NodeWright {
 	nw := &nodewrightv1alpha1.NodeWright{
-		ObjectMeta: metav1.ObjectMeta{Name: "gpu"},
+		Name: "gpu",
 		Spec: nodewrightv1alpha1.NodeWrightSpec{
 			NodeSelectors: metav1.LabelSelector{MatchLabels: map[string]string{"gpu": "true"}},
 			Packages: map[string]nodewrightv1alpha1.Package{
@@ -75,7 +75,7 @@ func withPolicy(policy string) nodeWrightChange {
 
 func change(t *testing.T, operation admissionv1.Operation, was, is any) admission.Request {
 	t.Helper()
-	r := admission.Request{AdmissionRequest: admissionv1.AdmissionRequest{Operation: operation}}
+	r := admission.Request{Operation: operation}
 	for object, into := range map[any]*runtime.RawExtension{is: &r.Object, was: &r.OldObject} {
 		if object == nil {
 			continue
@@ -92,7 +92,7 @@ func change(t *testing.T, operation admissionv1.Operation, was, is any) admissio
 // startedWork returns the HostWork of a node that has started or finished a package.
 func startedWork() fettlev1alpha1.HostWork {
 	w := fettlev1alpha1.HostWork{}
-	w.Status.Work = []fettlev1alpha1.WorkProgress{{NodeWright: "gpu", Packages: []fettlev1alpha1.PackageProgress{{PackageStatus: nodewrightv1alpha1.PackageStatus{Name: "tuning", Version: "1.2.3"}}}}}
+	w.Status.Work = []fettlev1alpha1.WorkProgress{{NodeWright: "gpu", Packages: []fettlev1alpha1.PackageProgress{{Name: "tuning", Version: "1.2.3"}}}}
 	return w
 }
 
@@ -178,9 +178,9 @@ func expectResponse(t *testing.T, got admission.Response, wantErr, warns string)
 
 func TestDeploymentPolicyValidation(t *testing.T) {
 	policy := func(count int32) *nodewrightv1alpha1.DeploymentPolicy {
-		return &nodewrightv1alpha1.DeploymentPolicy{ObjectMeta: metav1.ObjectMeta{Name: "p"}, Spec: nodewrightv1alpha1.DeploymentPolicySpec{Default: nodewrightv1alpha1.PolicyDefault{
+		return &nodewrightv1alpha1.DeploymentPolicy{Name: "p", Spec: nodewrightv1alpha1.DeploymentPolicySpec{Default: nodewrightv1alpha1.PolicyDefault{
 			Budget:   nodewrightv1alpha1.DeploymentBudget{Count: &count},
-			Strategy: nodewrightv1alpha1.DeploymentStrategy{Fixed: &nodewrightv1alpha1.FixedStrategy{BatchLimits: nodewrightv1alpha1.BatchLimits{InitialBatch: 2}}},
+			Strategy: nodewrightv1alpha1.DeploymentStrategy{Fixed: &nodewrightv1alpha1.FixedStrategy{InitialBatch: 2}},
 		}}}
 	}
 	labelled := policy(0)

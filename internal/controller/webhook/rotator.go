@@ -12,7 +12,6 @@ import (
 	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
@@ -106,7 +105,7 @@ func (k *caRotator) renew(ctx context.Context, now time.Time) (certs.Authorities
 		return certs.Authorities{}, err
 	}
 	if missing {
-		secret = &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: k.secret.Namespace, Name: k.secret.Name}, Data: data}
+		secret = &corev1.Secret{Namespace: k.secret.Namespace, Name: k.secret.Name, Data: data}
 		err = k.client.Create(ctx, secret)
 	} else {
 		secret = secret.DeepCopy() // do not modify the cached object

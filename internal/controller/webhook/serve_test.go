@@ -70,7 +70,7 @@ func TestWebhookWithAPIServer(t *testing.T) {
 		return admin.Create(ctx, aNodeWright(), client.DryRunAll) == nil
 	})
 
-	policy := &nodewrightv1alpha1.DeploymentPolicy{ObjectMeta: metav1.ObjectMeta{Name: "p"}, Spec: nodewrightv1alpha1.DeploymentPolicySpec{Default: nodewrightv1alpha1.PolicyDefault{
+	policy := &nodewrightv1alpha1.DeploymentPolicy{Name: "p", Spec: nodewrightv1alpha1.DeploymentPolicySpec{Default: nodewrightv1alpha1.PolicyDefault{
 		Budget: nodewrightv1alpha1.DeploymentBudget{Count: new(int32(1))}, Strategy: nodewrightv1alpha1.DeploymentStrategy{Fixed: &nodewrightv1alpha1.FixedStrategy{}},
 	}}}
 	nw := aNodeWright(withPolicy("p"))
@@ -106,10 +106,10 @@ func TestWebhookWithAPIServer(t *testing.T) {
 		}
 	})
 	t.Run("an installed package cannot be removed until it is uninstalled", func(t *testing.T) {
-		work := &fettlev1alpha1.HostWork{ObjectMeta: metav1.ObjectMeta{Name: "n"}, Spec: fettlev1alpha1.HostWorkSpec{NodeUID: "u", FormatVersion: 1}}
+		work := &fettlev1alpha1.HostWork{Name: "n", Spec: fettlev1alpha1.HostWorkSpec{NodeUID: "u", FormatVersion: 1}}
 		must.NoError(t, admin.Create(ctx, work))
 		work.Status.Work = []fettlev1alpha1.WorkProgress{{NodeWright: "gpu", Status: nodewrightv1alpha1.StatusComplete, Packages: []fettlev1alpha1.PackageProgress{
-			{PackageStatus: nodewrightv1alpha1.PackageStatus{Name: "tuning", Version: "1.2.3", Image: "x/tuning", Stage: "config", State: "complete"}},
+			{Name: "tuning", Version: "1.2.3", Image: "x/tuning", Stage: "config", State: "complete"},
 		}}}
 		must.NoError(t, admin.Status().Update(ctx, work))
 		removed := nw.DeepCopy()
@@ -122,7 +122,7 @@ func TestWebhookWithAPIServer(t *testing.T) {
 		await.That(t, "the removal is allowed", func() bool { return admin.Update(ctx, removed.DeepCopy(), client.DryRunAll) == nil })
 	})
 	t.Run("a removed CA bundle is restored", func(t *testing.T) {
-		validation := &admissionregistrationv1.ValidatingWebhookConfiguration{ObjectMeta: metav1.ObjectMeta{Name: Validation}}
+		validation := &admissionregistrationv1.ValidatingWebhookConfiguration{Name: Validation}
 		must.NoError(t, admin.Patch(ctx, validation, client.RawPatch(types.JSONPatchType, []byte(`[{"op":"remove","path":"/webhooks/1/clientConfig/caBundle"}]`))))
 		await.That(t, "the CA bundle is restored", func() bool {
 			must.NoError(t, admin.Get(ctx, client.ObjectKeyFromObject(validation), validation))
@@ -163,13 +163,13 @@ func serve(t *testing.T, c *controlplane.ControlPlane, admin client.Client, sche
 	p, err := port.Reserve(port.ReuseAddress)
 	must.NoError(t, err)
 	t.Cleanup(func() { p.Release() })
-	service := &corev1.Service{ObjectMeta: metav1.ObjectMeta{Namespace: namespace, Name: Service}}
+	service := &corev1.Service{Namespace: namespace, Name: Service}
 	must.NoError(t, admin.Patch(t.Context(), service, client.RawPatch(types.MergePatchType, []byte(`{"spec":{"type":"ExternalName","externalName":"localhost","clusterIP":null,"clusterIPs":null}}`))))
 	var patches []string
 	for _, webhook := range []string{"0", "1", "2"} {
 		patches = append(patches, `{"op":"replace","path":"/webhooks/`+webhook+`/clientConfig/service/port","value":`+p.String()+`},{"op":"replace","path":"/webhooks/`+webhook+`/timeoutSeconds","value":30}`)
 	}
-	validation := &admissionregistrationv1.ValidatingWebhookConfiguration{ObjectMeta: metav1.ObjectMeta{Name: Validation}}
+	validation := &admissionregistrationv1.ValidatingWebhookConfiguration{Name: Validation}
 	must.NoError(t, admin.Patch(t.Context(), validation, client.RawPatch(types.JSONPatchType, []byte("["+strings.Join(patches, ",")+"]"))))
 
 	path, err := c.ServiceAccountKubeconfig(t.Context(), namespace, "controller", nil)

@@ -10,7 +10,6 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 )
@@ -20,7 +19,7 @@ const name = "gpu-17"
 // node returns the node for "UID@resourceVersion".
 func node(version string) *corev1.Node {
 	uid, resourceVersion, _ := strings.Cut(version, "@")
-	return &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: name, UID: types.UID(uid), ResourceVersion: resourceVersion}}
+	return &corev1.Node{Name: name, UID: types.UID(uid), ResourceVersion: resourceVersion}
 }
 
 func versionOf(n *corev1.Node) string {
@@ -119,7 +118,7 @@ func TestForgetDropsOnlyTheSelectedObjects(t *testing.T) {
 	var c Cache[*corev1.Node]
 	kept := map[string]bool{"a": false, "b": false, "c": true}
 	for name := range kept {
-		c.Put(&corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: name}})
+		c.Put(&corev1.Node{Name: name})
 	}
 	c.Forget("a")
 	c.ForgetFunc(func(n *corev1.Node) bool { return n.Name == "b" })

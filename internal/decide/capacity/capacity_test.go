@@ -8,7 +8,6 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/yaml"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
@@ -119,7 +118,7 @@ func TestGPUs(t *testing.T) {
 }
 
 func readValue(value string) Log {
-	return ReadLog(&corev1.Node{ObjectMeta: metav1.ObjectMeta{Annotations: map[string]string{LogAnnotation: value}}}, now)
+	return ReadLog(&corev1.Node{Annotations: map[string]string{LogAnnotation: value}}, now)
 }
 
 func TestLogDropsItsOldestEntries(t *testing.T) {

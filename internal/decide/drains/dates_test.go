@@ -20,7 +20,7 @@ func TestPodsAreProtectedUntilEvictAfter(t *testing.T) {
 	var pods []corev1.Pod
 	for _, kind := range []string{"own", "fleet", "unnamed"} {
 		job := metav1.OwnerReference{APIVersion: "batch/v1", Kind: "Job", Controller: new(true)}
-		pods = append(pods, corev1.Pod{ObjectMeta: metav1.ObjectMeta{Name: kind, Labels: map[string]string{"kind": kind}, OwnerReferences: []metav1.OwnerReference{job}}})
+		pods = append(pods, corev1.Pod{Name: kind, Labels: map[string]string{"kind": kind}, OwnerReferences: []metav1.OwnerReference{job}})
 	}
 	noBudgets := func(string) []policyv1.PodDisruptionBudget { return nil }
 	for _, spec := range []string{"{}", "urgency: Urgent", "whenIdle: true", "{urgency: Urgent, whenIdle: true}"} {

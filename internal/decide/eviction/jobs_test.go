@@ -28,8 +28,8 @@ func TestUnnamedPodIsAJobUnlessItIsAService(t *testing.T) {
 	static := func(p *corev1.Pod) { p.Annotations = map[string]string{corev1.MirrorPodAnnotationKey: "x"} }
 	ray, set, slinky := of("ray.io/v1", "RayCluster"), of("apps/v1", "StatefulSet"), of("slinky.slurm.net/v1beta1", "NodeSet")
 	budgets := BudgetsIn([]policyv1.PodDisruptionBudget{{
-		ObjectMeta: metav1.ObjectMeta{Namespace: "work"},
-		Spec:       policyv1.PodDisruptionBudgetSpec{Selector: &metav1.LabelSelector{MatchLabels: map[string]string{"budget": "yes"}}},
+		Namespace: "work",
+		Spec:      policyv1.PodDisruptionBudgetSpec{Selector: &metav1.LabelSelector{MatchLabels: map[string]string{"budget": "yes"}}},
 	}})
 	for want, cases := range map[bool]map[string][]change{
 		true: {

@@ -12,9 +12,9 @@ import (
 // pod returns a running pod of a ReplicaSet.
 func pod(name string, changes ...func(*corev1.Pod)) corev1.Pod {
 	p := corev1.Pod{
-		ObjectMeta: metav1.ObjectMeta{Namespace: "work", Name: name, Labels: map[string]string{"app": "web"},
-			OwnerReferences: []metav1.OwnerReference{{APIVersion: "apps/v1", Kind: "ReplicaSet", Name: "web", Controller: new(true)}}},
-		Status: corev1.PodStatus{Phase: corev1.PodRunning},
+		Namespace: "work", Name: name, Labels: map[string]string{"app": "web"},
+		OwnerReferences: []metav1.OwnerReference{{APIVersion: "apps/v1", Kind: "ReplicaSet", Name: "web", Controller: new(true)}},
+		Status:          corev1.PodStatus{Phase: corev1.PodRunning},
 	}
 	for _, change := range changes {
 		change(&p)
@@ -29,7 +29,7 @@ func deleting(p *corev1.Pod) {
 	p.DeletionTimestamp, p.Finalizers = &metav1.Time{Time: time.Unix(0, 0)}, []string{"example.com/wait"}
 }
 func withData(p *corev1.Pod) {
-	p.Spec.Volumes = []corev1.Volume{{Name: "data", VolumeSource: corev1.VolumeSource{EmptyDir: &corev1.EmptyDirVolumeSource{}}}}
+	p.Spec.Volumes = []corev1.Volume{{Name: "data", EmptyDir: &corev1.EmptyDirVolumeSource{}}}
 }
 
 func TestPlan(t *testing.T) {

@@ -137,7 +137,7 @@ func TestDrainGoesInRounds(t *testing.T) {
 
 func TestBudgetThatCannotBeEvaluatedNeverAllowsAnEviction(t *testing.T) {
 	const cause = "rayclusters.ray.io does not implement the scale subresource"
-	budget := policyv1.PodDisruptionBudget{ObjectMeta: metav1.ObjectMeta{Name: "serve", Generation: 1}, Spec: policyv1.PodDisruptionBudgetSpec{Selector: &metav1.LabelSelector{}}}
+	budget := policyv1.PodDisruptionBudget{Name: "serve", Generation: 1, Spec: policyv1.PodDisruptionBudgetSpec{Selector: &metav1.LabelSelector{}}}
 	budget.Status.Conditions = []metav1.Condition{{Type: policyv1.DisruptionAllowedCondition, Status: metav1.ConditionFalse, Reason: policyv1.SyncFailedReason, Message: cause}}
 	got, refused := Refusal(pods.New("a", "n", pods.RayHead), []policyv1.PodDisruptionBudget{budget})
 	if !refused || got.Reason != PodDisruptionBudgetDeadlock || !strings.Contains(got.Message, cause) {

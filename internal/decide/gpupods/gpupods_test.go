@@ -34,9 +34,9 @@ func limitOf(name corev1.ResourceName) corev1.ResourceRequirements {
 
 func newPod(name string, changes ...func(*corev1.Pod)) corev1.Pod {
 	pod := corev1.Pod{
-		ObjectMeta: metav1.ObjectMeta{Namespace: "team", Name: name, CreationTimestamp: metav1.NewTime(start.Add(-time.Hour))},
-		Spec:       corev1.PodSpec{NodeName: "gpu-1", Containers: []corev1.Container{{Name: "main", Resources: limitOf("nvidia.com/gpu")}, {Name: "logs"}}},
-		Status:     corev1.PodStatus{Phase: corev1.PodRunning},
+		Namespace: "team", Name: name, CreationTimestamp: metav1.NewTime(start.Add(-time.Hour)),
+		Spec:   corev1.PodSpec{NodeName: "gpu-1", Containers: []corev1.Container{{Name: "main", Resources: limitOf("nvidia.com/gpu")}, {Name: "logs"}}},
+		Status: corev1.PodStatus{Phase: corev1.PodRunning},
 	}
 	for _, change := range changes {
 		change(&pod)
@@ -87,7 +87,7 @@ func TestHitsAndTheirWorkloads(t *testing.T) {
 		"a failure on a MIG device":          {nil, "", []corev1.Pod{newPod("a", failed(0), onMIG)}, "a", "a"},
 		"rejections during and before that":  {nil, "", []corev1.Pod{newPod("a", rejected, startedLater), newPod("b", rejected)}, "a", ""},
 	} {
-		node := &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "gpu-1", Labels: map[string]string{sharingLabel: test.sharing}}}
+		node := &corev1.Node{Name: "gpu-1", Labels: map[string]string{sharingLabel: test.sharing}}
 		hits := Hits(node, hostWith(test.named...), test.pods)
 		var hit, workloads string
 		for _, h := range hits {
@@ -201,7 +201,7 @@ func TestOnlyTheContainerWithTheGPUCrashes(t *testing.T) {
 }
 
 func TestPodWithAClaim(t *testing.T) {
-	node := &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "gpu-1"}}
+	node := &corev1.Node{Name: "gpu-1"}
 	pod := newPod("a", failed(0))
 	pod.Spec.RestartPolicy = corev1.RestartPolicyNever
 	pod.Spec.Containers = []corev1.Container{{Name: "main", Resources: claim}}

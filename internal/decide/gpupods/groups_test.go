@@ -11,7 +11,7 @@ import (
 	"github.com/fettle-dev/fettle/test/pods"
 )
 
-var gpuNode = &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "gpu-1"}}
+var gpuNode = &corev1.Node{Name: "gpu-1"}
 
 func TestPodsOfAGroupHaveTheGPUOfItsReservation(t *testing.T) {
 	all := []corev1.Pod{

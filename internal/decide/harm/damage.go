@@ -49,7 +49,7 @@ func (h Damage) IsZero() bool {
 // WithLost returns the record with the nodes that were deleted during their work.
 func (h Damage) WithLost(lost []LostNode) Damage {
 	for _, n := range lost {
-		h.add(n.Place, Record{Onset: faults.Onset{Fault: faults.Fault{Reason: deletedReason}, Since: n.Deleted}, Final: true})
+		h.add(n.Place, Record{Reason: deletedReason, Since: n.Deleted, Final: true})
 	}
 	return h
 }
@@ -136,10 +136,10 @@ func (h *Damage) addNew(f *Fleet, w *Spec, rows []planner.Row, lost []LostNode) 
 		switch {
 		case row.Unknown:
 		case s.State == planner.Failed && s.Touched:
-			h.add(placeOf(node.Name, s), Record{Onset: faults.Onset{Fault: faults.Fault{Reason: s.Reason}, Since: f.Now.Truncate(time.Second)}})
+			h.add(placeOf(node.Name, s), Record{Reason: s.Reason, Since: f.Now.Truncate(time.Second)})
 		case wasLeftDamaged(s): // its time of admission is lost, so it comes before every resume
 			place := Place{Name: node.Name, Compartment: w.Layout.Compartments[compartments()[i]].Name}
-			h.add(place, Record{Onset: faults.Onset{Fault: faults.Fault{Reason: planner.HealthNotRestored}, Since: f.Now.Truncate(time.Second)}})
+			h.add(place, Record{Reason: planner.HealthNotRestored, Since: f.Now.Truncate(time.Second)})
 		case s.State == planner.Complete && f.Watches(s.Returned):
 			if late, found := f.FindLate(node, s.Picked, s.Returned, s.KnownFaults); found {
 				h.add(placeOf(node.Name, s), late)

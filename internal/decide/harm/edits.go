@@ -7,7 +7,6 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
-	"github.com/fettle-dev/fettle/internal/decide/faults"
 	"github.com/fettle-dev/fettle/internal/decide/planner"
 	"github.com/fettle-dev/fettle/internal/reasons"
 )
@@ -53,7 +52,7 @@ func (h Damage) AfterEdit(f *Fleet, w *Spec, rows []planner.Row) Damage {
 	for _, row := range rows {
 		s := row.Summary
 		if s.Touched && (s.Worse || s.Silent || s.State == planner.Failed) {
-			next.add(placeOf(f.Nodes[row.Node].Name, s), Record{Onset: faults.Onset{Since: f.Now.Truncate(time.Second)}, Excused: true})
+			next.add(placeOf(f.Nodes[row.Node].Name, s), Record{Since: f.Now.Truncate(time.Second), Excused: true})
 		}
 	}
 	return next

@@ -65,7 +65,7 @@ func NewExposure(w *Spec, f Failures, now time.Time) *Exposure {
 			place.Batch = status.BatchesOf(w.Object, place.Compartment).Number + 1
 			place.Picked = now.Truncate(time.Second)
 		}
-		e.nodes[place.Name] = &exposedNode{LostNode: LostNode{Place: place}}
+		e.nodes[place.Name] = &exposedNode{Place: place}
 	}
 	return e
 }

@@ -49,7 +49,7 @@ type testNode struct {
 func with(checks ...fettlev1alpha1.HostCheck) testNode { return testNode{checks: checks} }
 
 func (n testNode) object(name string) *corev1.Node {
-	node := &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: name}}
+	node := &corev1.Node{Name: name}
 	if n.created != nil {
 		node.CreationTimestamp = *n.created
 	}

@@ -64,7 +64,7 @@ func (f *Fleet) FindLate(node *corev1.Node, started, returned time.Time, known [
 	for _, c := range f.Health(node).Checks {
 		duringWork := !c.Since.Time.Before(started) && !c.Since.After(returned)
 		if duringWork && c.Status != faults.CheckFatal && planner.StopsJobs(f.Gate, c) {
-			onsets = append(onsets, faults.Onset{Fault: faults.Fault{Check: c.Check, Reason: c.Reason}, Since: c.Since.Time})
+			onsets = append(onsets, faults.Onset{Check: c.Check, Reason: c.Reason, Since: c.Since.Time})
 		}
 	}
 	for _, o := range onsets {
@@ -91,7 +91,7 @@ func (f *Fleet) onsets(node *corev1.Node) (all []faults.Onset) {
 		switch unexplained := worker == NoWorker || worker == Others && builtin.IsGPUHardware(c.Reason); {
 		case !unexplained:
 		case planner.StopsJobs(f.Gate, c):
-			all = append(all, faults.Onset{Fault: faults.Fault{Check: c.Check, Reason: c.Reason}, Since: c.Since.Time})
+			all = append(all, faults.Onset{Check: c.Check, Reason: c.Reason, Since: c.Since.Time})
 		case builtin.Reason(c.Reason).WithholdsGPUs && faults.HasWithdrawnGPUs(node, health.Host) && planner.MissesGPUOffer(f.Gate, node, health.Host):
 			all = append(all, faults.Onset{Fault: noGPUs, Since: c.Since.Time}) // the Node does not show since when
 		}

@@ -14,7 +14,7 @@ func TestNodeIsAwayWhileItsRestoredHostHasNoAgent(t *testing.T) {
 	node := &corev1.Node{Status: corev1.NodeStatus{Conditions: []corev1.NodeCondition{{Type: corev1.NodeReady, Status: corev1.ConditionTrue}}}}
 	now := metav1.Unix(1e9, 0)
 	for action, want := range map[fettlev1alpha1.StepAction]bool{fettlev1alpha1.StepReboot: true, fettlev1alpha1.StepExternal: false} {
-		v := &view{Input: Input{Now: now.Time, Health: faults.Health{Node: node}}, now: now}
+		v := &view{Now: now.Time, Health: faults.Health{Node: node}, now: now}
 		a := &fettlev1alpha1.Attempt{Action: action, ActionTime: &now}
 		v.recordResult(a, fettlev1alpha1.AttemptTimedOut, "")
 		if a.NodeAway != want {

@@ -33,8 +33,8 @@ func TestPausesExtendTheDefaultExpiry(t *testing.T) {
 		"a paused policy":        {during: Input{Stop: planner.Wait{Reason: planner.PolicyPaused}}, want: 27},
 		"a halt behind a window": {during: Input{Stop: planner.Wait{Reason: planner.WindowClosed}, Wait: planner.Wait{Reason: planner.Halted}}, want: 27},
 	} {
-		node := &corev1.Node{ObjectMeta: metav1.ObjectMeta{UID: "node"}}
-		m := &fettlev1alpha1.Maintenance{ObjectMeta: metav1.ObjectMeta{UID: "first", CreationTimestamp: metav1.NewTime(start)}, Spec: tc.spec}
+		node := &corev1.Node{UID: "node"}
+		m := &fettlev1alpha1.Maintenance{UID: "first", CreationTimestamp: metav1.NewTime(start), Spec: tc.spec}
 		m.Spec.Steps = []fettlev1alpha1.MaintenanceStep{{Hold: &fettlev1alpha1.EmptyStep{}}}
 		days := 0
 		for ; days < 40; days++ {

@@ -28,7 +28,7 @@ var (
 
 // repairing returns an urgent repair of fanFault that has begun the first of its steps, on a drained node that has the fault.
 func repairing(steps ...fettlev1alpha1.MaintenanceStep) Input {
-	m := &fettlev1alpha1.Maintenance{ObjectMeta: metav1.ObjectMeta{Name: "m", UID: "m", CreationTimestamp: *ago(time.Hour)}}
+	m := &fettlev1alpha1.Maintenance{Name: "m", UID: "m", CreationTimestamp: *ago(time.Hour)}
 	m.Spec = fettlev1alpha1.MaintenanceSpec{
 		Steps: steps, Urgency: fettlev1alpha1.UrgencyUrgent, Repair: &fettlev1alpha1.Repair{When: []fettlev1alpha1.FaultMatch{{Check: fanFault.Check}}},
 	}
@@ -39,7 +39,7 @@ func repairing(steps ...fettlev1alpha1.MaintenanceStep) Input {
 		Admission: &fettlev1alpha1.Admission{ID: "m-1", Drained: true},
 		Attempts:  []fettlev1alpha1.Attempt{{Action: actionAt(m, 0), StartTime: *ago(time.Hour)}},
 	}
-	node := &corev1.Node{ObjectMeta: metav1.ObjectMeta{UID: "node"}, Spec: corev1.NodeSpec{Unschedulable: true}}
+	node := &corev1.Node{UID: "node", Spec: corev1.NodeSpec{Unschedulable: true}}
 	node.Status.NodeInfo.BootID = "first"
 	node.Status.Conditions = []corev1.NodeCondition{{Type: corev1.NodeReady, Status: corev1.ConditionTrue}}
 	health := faults.Health{

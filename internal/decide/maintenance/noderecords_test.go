@@ -15,10 +15,10 @@ import (
 func TestSecondQuarantineIsKeptUntilItsRecordIsGone(t *testing.T) {
 	now := metav1.NewTime(time.Unix(1e9, 0))
 	m := &fettlev1alpha1.Maintenance{
-		ObjectMeta: metav1.ObjectMeta{Name: "second", GenerateName: "s", UID: "second"},
-		Status:     fettlev1alpha1.MaintenanceStatus{Phase: fettlev1alpha1.MaintenanceQuarantined, NodeUID: "node", EndTime: &now},
+		Name: "second", GenerateName: "s", UID: "second",
+		Status: fettlev1alpha1.MaintenanceStatus{Phase: fettlev1alpha1.MaintenanceQuarantined, NodeUID: "node", EndTime: &now},
 	}
-	node := &corev1.Node{ObjectMeta: metav1.ObjectMeta{UID: "node", Annotations: map[string]string{fettlev1alpha1.MaintenanceAnnotation: "first"}}}
+	node := &corev1.Node{UID: "node", Annotations: map[string]string{fettlev1alpha1.MaintenanceAnnotation: "first"}}
 	writeRecords := func() {
 		node.Annotations[fettlev1alpha1.MaintenanceRecordsAnnotation] = RecordsFor(node, []*fettlev1alpha1.Maintenance{m}, now.Time).Annotation
 	}
@@ -36,18 +36,18 @@ func TestSecondQuarantineIsKeptUntilItsRecordIsGone(t *testing.T) {
 
 func TestNodeRemembersAYearOfFortnightlyRequests(t *testing.T) {
 	now := metav1.NewTime(time.Unix(1e9, 0))
-	node := &corev1.Node{ObjectMeta: metav1.ObjectMeta{UID: "node"}}
+	node := &corev1.Node{UID: "node"}
 	var history []*fettlev1alpha1.Maintenance
 	for i := range 26 {
 		name := fmt.Sprint("reboot-", i)
 		history = append(history, &fettlev1alpha1.Maintenance{
-			ObjectMeta: metav1.ObjectMeta{Name: name, UID: types.UID(name), CreationTimestamp: metav1.NewTime(now.AddDate(0, 0, -14*i))},
-			Status:     fettlev1alpha1.MaintenanceStatus{Phase: fettlev1alpha1.MaintenanceSucceeded, Reason: AlreadyRebooted, NodeUID: "node", EndTime: &now},
+			Name: name, UID: types.UID(name), CreationTimestamp: metav1.NewTime(now.AddDate(0, 0, -14*i)),
+			Status: fettlev1alpha1.MaintenanceStatus{Phase: fettlev1alpha1.MaintenanceSucceeded, Reason: AlreadyRebooted, NodeUID: "node", EndTime: &now},
 		})
 	}
 	node.Annotations = map[string]string{fettlev1alpha1.MaintenanceRecordsAnnotation: RecordsFor(node, history, now.Time).Annotation}
 	for _, m := range history {
-		recreated := &fettlev1alpha1.Maintenance{ObjectMeta: metav1.ObjectMeta{Name: m.Name, UID: "recreated"}}
+		recreated := &fettlev1alpha1.Maintenance{Name: m.Name, UID: "recreated"}
 		if restored, _ := Restore(recreated, node, now.Time, now.Time); restored == nil || !restored.Finished() {
 			t.Errorf("%s would run again", m.Name)
 		}

@@ -14,7 +14,7 @@ var quarantineTime = metav1.NewTime(time.Date(2027, 1, 2, 0, 0, 0, 0, time.UTC))
 
 // recordedQuarantine returns a Maintenance that has its record, and whose evidence has a number of faults.
 func recordedQuarantine(faults int) *fettlev1alpha1.Maintenance {
-	m := &fettlev1alpha1.Maintenance{ObjectMeta: metav1.ObjectMeta{Name: "m", UID: "m"}}
+	m := &fettlev1alpha1.Maintenance{Name: "m", UID: "m"}
 	m.Status = fettlev1alpha1.MaintenanceStatus{Phase: fettlev1alpha1.MaintenanceQuarantined, NodeUID: "n", EndTime: &quarantineTime}
 	m.Status.Evidence = &fettlev1alpha1.Evidence{}
 	for range faults {
@@ -50,7 +50,7 @@ func TestUnchangedRecordsAreNotParsedAgain(t *testing.T) {
 	const faults = 200 // parsing allocates twice for each
 	m := recordedQuarantine(faults)
 	history := []*fettlev1alpha1.Maintenance{m}
-	node := &corev1.Node{ObjectMeta: metav1.ObjectMeta{UID: "n"}}
+	node := &corev1.Node{UID: "n"}
 	node.Annotations = map[string]string{fettlev1alpha1.MaintenanceRecordsAnnotation: RecordsFor(node, history, quarantineTime.Time).Annotation}
 	if got := testing.AllocsPerRun(5, func() { Annotation(m, &m.Status); RecordsFor(node, history, quarantineTime.Time) }); got > faults {
 		t.Errorf("the record of the Maintenance took %.0f allocations", got)

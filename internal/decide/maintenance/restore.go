@@ -28,7 +28,7 @@ func Restore(m *fettlev1alpha1.Maintenance, node *corev1.Node, restoredAt, now t
 	restored := m.DeepCopy()
 	metav1.SetMetaDataAnnotation(&restored.ObjectMeta, fettlev1alpha1.RecordAnnotation, record.Encode(r))
 	restored.Status = *r.Status.DeepCopy()
-	v := &view{Input: Input{Health: faults.Health{Node: node}}, m: restored, now: metav1.NewTime(now.Truncate(time.Second))}
+	v := &view{Health: faults.Health{Node: node}, m: restored, now: metav1.NewTime(now.Truncate(time.Second))}
 	wait = restoredAt.Add(nodeRestoreTime).Sub(now)
 	switch {
 	case isOver(restored):

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/decide/faults"
@@ -25,8 +24,8 @@ func FuzzRestore(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, status string) {
 		now := time.Date(2027, 1, 2, 0, 0, 0, 0, time.UTC)
-		health := faults.Health{Node: &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "n", UID: "n"}}}
-		m := &fettlev1alpha1.Maintenance{ObjectMeta: metav1.ObjectMeta{Name: "m", UID: "new"}}
+		health := faults.Health{Node: &corev1.Node{Name: "n", UID: "n"}}
+		m := &fettlev1alpha1.Maintenance{Name: "m", UID: "new"}
 		m.Spec.Steps = []fettlev1alpha1.MaintenanceStep{{Reboot: &fettlev1alpha1.EmptyStep{}}}
 		m.Annotations = map[string]string{fettlev1alpha1.RecordAnnotation: fmt.Sprintf(`{"key":%q,"uid":"old","status":%s}`, keyOf(m), status)}
 		m, _ = Restore(m, health.Node, now, now)

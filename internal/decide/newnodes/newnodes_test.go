@@ -52,7 +52,7 @@ func TestFirstServed(t *testing.T) {
 		"loses the taint while it is cordoned": {[]change{recorded, untainted, cordoned}, ""},
 		"loses the taint":                      {[]change{recorded, untainted}, served},
 	} {
-		node := &corev1.Node{ObjectMeta: metav1.ObjectMeta{UID: "u", CreationTimestamp: metav1.NewTime(now)}}
+		node := &corev1.Node{UID: "u", CreationTimestamp: metav1.NewTime(now)}
 		node.Spec.Taints = []corev1.Taint{runtimeTaint}
 		node.Status.Conditions = []corev1.NodeCondition{{Type: corev1.NodeReady, Status: corev1.ConditionTrue}}
 		n := capacity.Node{Node: node, Rules: taints.NewRules()}

@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"pgregory.net/rapid"
 
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
@@ -60,7 +59,7 @@ func cordoningAfter(w NodeWright) NodeWright {
 
 // node returns a schedulable node.
 func node(annotations map[string]string, taints ...corev1.Taint) *corev1.Node {
-	return &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "n1", Annotations: annotations}, Spec: corev1.NodeSpec{Taints: taints}}
+	return &corev1.Node{Name: "n1", Annotations: annotations, Spec: corev1.NodeSpec{Taints: taints}}
 }
 
 func cordoned(n *corev1.Node) *corev1.Node {

@@ -24,17 +24,17 @@ func TestSigns(t *testing.T) {
 		return &corev1.Node{Status: corev1.NodeStatus{Conditions: conditions}}
 	}
 	labeled := func(key, value string) *corev1.Node {
-		return &corev1.Node{ObjectMeta: metav1.ObjectMeta{Labels: map[string]string{key: value}}}
+		return &corev1.Node{Labels: map[string]string{key: value}}
 	}
 	openShift := func(state string) *corev1.Node {
-		return &corev1.Node{ObjectMeta: metav1.ObjectMeta{Annotations: map[string]string{"machineconfiguration.openshift.io/state": state}}}
+		return &corev1.Node{Annotations: map[string]string{"machineconfiguration.openshift.io/state": state}}
 	}
 	for name, c := range map[string]struct {
 		node          *corev1.Node
 		sign, removal bool
 	}{
-		"an expiry":                 {&corev1.Node{ObjectMeta: metav1.ObjectMeta{DeletionTimestamp: &metav1.Time{}}}, false, true},
-		"an upgrade on GKE":         {&corev1.Node{ObjectMeta: metav1.ObjectMeta{Labels: map[string]string{"operation.gke.io/type": "drain"}}}, true, true},
+		"an expiry":                 {&corev1.Node{DeletionTimestamp: &metav1.Time{}}, false, true},
+		"an upgrade on GKE":         {&corev1.Node{Labels: map[string]string{"operation.gke.io/type": "drain"}}, true, true},
 		"an upgrade on EKS":         {tainted("eks.amazonaws.com/nodegroup", "unschedulable"), true, true},
 		"a dedicated EKS group":     {tainted("eks.amazonaws.com/nodegroup", "gpus"), false, false},
 		"an event on AKS":           {tainted("remediator.kubernetes.azure.com/unschedulable", ""), true, true},
@@ -84,7 +84,7 @@ func TestRecordForeignCordon(t *testing.T) {
 		"about to be adopted":     {annotations: map[string]string{nodewrightv1alpha1.CordonAnnotation("tuning"): annotationTrue}},
 	} {
 		var d Decision
-		d.RecordForeignCordon(&corev1.Node{ObjectMeta: metav1.ObjectMeta{Annotations: c.annotations}, Spec: corev1.NodeSpec{Unschedulable: !c.uncordoned}}, now)
+		d.RecordForeignCordon(&corev1.Node{Annotations: c.annotations, Spec: corev1.NodeSpec{Unschedulable: !c.uncordoned}}, now)
 		got := c.annotations[ForeignCordonRecord]
 		if value, changed := d.Annotations[ForeignCordonRecord]; value != nil {
 			got = *value

@@ -97,7 +97,7 @@ func TestNewLayoutAppliesDefaults(t *testing.T) {
 			labelCompartment("b", nodewrightv1alpha1.DeploymentBudget{}, &nodewrightv1alpha1.DeploymentStrategy{Linear: &nodewrightv1alpha1.LinearStrategy{}}),
 		},
 		Default: nodewrightv1alpha1.PolicyDefault{Strategy: nodewrightv1alpha1.DeploymentStrategy{Exponential: &nodewrightv1alpha1.ExponentialStrategy{
-			BatchLimits: nodewrightv1alpha1.BatchLimits{InitialBatch: 4, BatchThreshold: 90, FailureThreshold: new(int32(2)), SafetyLimit: 20}, GrowthFactor: 3}}},
+			InitialBatch: 4, BatchThreshold: 90, FailureThreshold: new(int32(2)), SafetyLimit: 20, GrowthFactor: 3}}},
 	})
 	if err != nil {
 		t.Fatal(err)

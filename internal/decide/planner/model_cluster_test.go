@@ -110,7 +110,7 @@ func (s nodeState) unavailable() bool { return !s.ready || s.unschedulable }
 
 func (s nodeState) object(i int) *corev1.Node {
 	status := map[bool]corev1.ConditionStatus{true: corev1.ConditionTrue, false: corev1.ConditionFalse}
-	node := &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: fmt.Sprintf("n%d", i)}}
+	node := &corev1.Node{Name: fmt.Sprintf("n%d", i)}
 	node.Spec.Unschedulable, node.Annotations = s.unschedulable, map[string]string{}
 	for j, marked := range s.cordonedBy {
 		if marked {

@@ -18,7 +18,7 @@ var now = epoch.Add(10 * time.Minute)
 
 // readyNode returns a ready node that has not rebooted yet.
 func readyNode() *corev1.Node {
-	node := &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "n0", UID: "n0-uid"}}
+	node := &corev1.Node{Name: "n0", UID: "n0-uid"}
 	node.Status.NodeInfo.BootID = "boot-1"
 	node.Status.Conditions = []corev1.NodeCondition{
 		{Type: corev1.NodeReady, Status: corev1.ConditionTrue},
@@ -327,8 +327,8 @@ func TestNext(t *testing.T) {
 
 func TestRetriedInterruptKeepsNodeInProgress(t *testing.T) {
 	c := drained()
-	c.Progress.Packages = []fettlev1alpha1.PackageProgress{{PackageStatus: nodewrightv1alpha1.PackageStatus{
-		Name: "sysctl", Version: "1.0.0", Stage: "interrupt", State: "erroring", Restarts: 2}}}
+	c.Progress.Packages = []fettlev1alpha1.PackageProgress{{
+		Name: "sysctl", Version: "1.0.0", Stage: "interrupt", State: "erroring", Restarts: 2}}
 	c.Progress.Interrupt = &fettlev1alpha1.InterruptProgress{Type: nodewrightv1alpha1.InterruptService, State: "in_progress", Restarts: 2}
 	s := planner.Next(c).Summary
 	if s.Status != nodewrightv1alpha1.StatusInProgress || s.State != planner.Working || !s.Cordoned {
@@ -457,7 +457,7 @@ func BenchmarkNext(b *testing.B) {
 	c := done()
 	c.Gate = &fettlev1alpha1.HealthGate{}
 	for range 64 {
-		c.Progress.Packages = append(c.Progress.Packages, fettlev1alpha1.PackageProgress{PackageStatus: nodewrightv1alpha1.PackageStatus{Name: time.Duration(len(c.Progress.Packages)).String()}})
+		c.Progress.Packages = append(c.Progress.Packages, fettlev1alpha1.PackageProgress{Name: time.Duration(len(c.Progress.Packages)).String()})
 	}
 	b.ReportAllocs()
 	for b.Loop() {

@@ -128,7 +128,7 @@ func (e *evaluation) detectIncidents(fault faults.Fault) {
 		}
 		byRack := e.splitByRack(members[since])
 		for _, rack := range slices.Sorted(maps.Keys(byRack)) {
-			in := &incident{Onset: faults.Onset{Fault: fault, Since: since}, members: byRack[rack], rack: rack}
+			in := &incident{Fault: fault, Since: since, members: byRack[rack], rack: rack}
 			e.evaluateTrial(in)
 			e.incidents = append(e.incidents, in)
 		}

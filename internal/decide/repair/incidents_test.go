@@ -63,7 +63,7 @@ func TestIncidentExplainsRelapse(t *testing.T) {
 	const probation = 24 * time.Hour
 	began := time.Date(2027, 1, 4, 0, 0, 0, 0, time.UTC)
 	on := func(nodes ...string) *incident {
-		in := &incident{Onset: faults.Onset{Since: began}}
+		in := &incident{Since: began}
 		for _, name := range nodes {
 			in.members = append(in.members, &occurrence{name: name})
 		}

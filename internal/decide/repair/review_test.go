@@ -10,7 +10,6 @@ import (
 	"sigs.k8s.io/yaml"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
-	"github.com/fettle-dev/fettle/internal/decide/faults"
 )
 
 func policyWhen(t *testing.T, entry string) *fettlev1alpha1.RepairPolicy {
@@ -59,7 +58,7 @@ func nodeWith(condition, status string, checks ...fettlev1alpha1.HostCheck) []No
 	node := &corev1.Node{}
 	node.Status.Conditions = []corev1.NodeCondition{{Type: corev1.NodeConditionType(condition), Status: corev1.ConditionStatus(status)}}
 	host := &fettlev1alpha1.Host{Status: fettlev1alpha1.HostStatus{ConditionTypes: []string{"example.com/Raid"}}}
-	return []Node{{Health: faults.Health{Node: node, Host: host, Reporting: true, Checks: checks}}}
+	return []Node{{Node: node, Host: host, Reporting: true, Checks: checks}}
 }
 
 func TestReviewAcceptsWhatNodesReport(t *testing.T) {

@@ -85,12 +85,12 @@ func newRule(reason string, steps ...fettlev1alpha1.MaintenanceStep) fettlev1alp
 func newWorld(t testingT, nodes int, rules ...fettlev1alpha1.RepairRule) *world {
 	w := &world{t: t, now: time.Date(2027, 1, 4, 0, 0, 0, 0, time.UTC), memory: map[string]*memory{}}
 	w.policy = &fettlev1alpha1.RepairPolicy{
-		ObjectMeta: metav1.ObjectMeta{Name: "policy", CreationTimestamp: metav1.NewTime(w.now)},
-		Spec:       fettlev1alpha1.RepairPolicySpec{Mode: fettlev1alpha1.RepairAutomatic, Rules: rules, Limits: &fettlev1alpha1.RepairLimits{}},
+		Name: "policy", CreationTimestamp: metav1.NewTime(w.now),
+		Spec: fettlev1alpha1.RepairPolicySpec{Mode: fettlev1alpha1.RepairAutomatic, Rules: rules, Limits: &fettlev1alpha1.RepairLimits{}},
 	}
 	for i := range nodes {
 		h := &host{pods: 2, done: map[string]bool{}, rollout: planner.Complete}
-		h.node = &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: fmt.Sprintf("n%02d", i), UID: types.UID(fmt.Sprint("uid", i)), Labels: map[string]string{}, Annotations: map[string]string{}}}
+		h.node = &corev1.Node{Name: fmt.Sprintf("n%02d", i), UID: types.UID(fmt.Sprint("uid", i)), Labels: map[string]string{}, Annotations: map[string]string{}}
 		h.node.Status.NodeInfo.BootID = "boot"
 		w.setReady(h, corev1.ConditionTrue)
 		w.hosts = append(w.hosts, h)
@@ -133,8 +133,8 @@ func (w *world) create(m *fettlev1alpha1.Maintenance) *fettlev1alpha1.Maintenanc
 // request creates a Maintenance as a person would.
 func (w *world) request(i int, steps ...fettlev1alpha1.MaintenanceStep) *fettlev1alpha1.Maintenance {
 	return w.create(&fettlev1alpha1.Maintenance{
-		ObjectMeta: metav1.ObjectMeta{Name: fmt.Sprint("request-", len(w.all))},
-		Spec:       fettlev1alpha1.MaintenanceSpec{NodeName: w.hosts[i].node.Name, Steps: steps, Urgency: fettlev1alpha1.UrgencyPlanned},
+		Name: fmt.Sprint("request-", len(w.all)),
+		Spec: fettlev1alpha1.MaintenanceSpec{NodeName: w.hosts[i].node.Name, Steps: steps, Urgency: fettlev1alpha1.UrgencyPlanned},
 	})
 }
 

@@ -19,7 +19,7 @@ import (
 
 func nodeWright() *nodewrightv1alpha1.NodeWright {
 	return &nodewrightv1alpha1.NodeWright{
-		ObjectMeta: metav1.ObjectMeta{Name: "nw", Generation: 3},
+		Name: "nw", Generation: 3,
 		Spec: nodewrightv1alpha1.NodeWrightSpec{Packages: map[string]nodewrightv1alpha1.Package{
 			"tuning": {Version: "1.2.3", Image: "registry/tuning"},
 			"other":  {Version: "0.1.0", Image: "registry/other"},

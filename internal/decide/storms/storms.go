@@ -111,7 +111,7 @@ func (f Fleet) openFaults(node *corev1.Node) (all []faults.Onset) {
 	if faults.MayBeFaulty(node) {
 		for _, check := range faults.Of(node, f.Host(node.Name)).Checks {
 			if planner.StopsJobs(f.Gate, check) {
-				all = append(all, faults.Onset{Fault: faults.Fault{Check: check.Check, Reason: check.Reason}, Since: check.Since.Time})
+				all = append(all, faults.Onset{Check: check.Check, Reason: check.Reason, Since: check.Since.Time})
 			}
 		}
 	}

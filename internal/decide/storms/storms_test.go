@@ -6,7 +6,6 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/decide/faults"
@@ -18,7 +17,7 @@ func TestStormBeginsWithTheThirdNodeOutsideARack(t *testing.T) {
 	c := Fleet{Host: func(string) *fettlev1alpha1.Host { return nil }}
 	began := map[int]time.Time{}
 	for i := range pool {
-		c.Nodes = append(c.Nodes, &corev1.Node{ObjectMeta: metav1.ObjectMeta{Annotations: map[string]string{racks.Annotation: fmt.Sprint("rack=", i/rackSize)}}})
+		c.Nodes = append(c.Nodes, &corev1.Node{Annotations: map[string]string{racks.Annotation: fmt.Sprint("rack=", i/rackSize)}})
 		began[i] = time.Unix(int64(i), 0)
 		if since, isStorm := c.stormSince(faults.Fault{}, began, pool); isStorm != (i >= third) || !since.Equal(began[third]) {
 			t.Fatalf("on %d nodes: got storm=%t since %s", i+1, isStorm, since)

@@ -195,7 +195,7 @@ func (t *faultCounter) takeSlot(node string, f Fault) bool {
 func (t *faultCounter) reserve(node string, f Fault, by holder) {
 	if n := t.nodes[node]; n != nil {
 		n.pool.dequeue(n)
-		n.entries = addEntry(n.entries, faultEntry{Candidate: spread.Candidate{Node: node}, fault: f, rack: n.rack, holder: by})
+		n.entries = addEntry(n.entries, faultEntry{Node: node, fault: f, rack: n.rack, holder: by})
 		n.pool.enqueue(n)
 	}
 }

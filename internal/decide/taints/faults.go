@@ -140,7 +140,7 @@ func (r *Rule) reportedFaults(node *corev1.Node, observed Observed) (faults []da
 	}
 	for _, required := range r.Objects {
 		if ready, _ := r.objectVerdict(node, required, observed); ready != corev1.ConditionTrue && ready != "" {
-			faults = append(faults, datedFault{Fault: Fault{Requirement: required.Name}})
+			faults = append(faults, datedFault{Requirement: required.Name})
 		}
 	}
 	return faults

@@ -28,7 +28,7 @@ type apiRule = readinessv1alpha1.NodeReadinessRule
 // rule returns a continuous rule that selects pool=workers and requires example.com/Network=True.
 func rule(uid types.UID, name string, changes ...edit[apiRule]) *apiRule {
 	r := &apiRule{
-		ObjectMeta: metav1.ObjectMeta{Name: name, UID: uid},
+		Name: name, UID: uid,
 		Spec: readinessv1alpha1.NodeReadinessRuleSpec{
 			NodeSelector:    readinessv1alpha1.NodeSelector{MatchLabels: map[string]readinessv1alpha1.LabelValue{"pool": "workers"}},
 			Conditions:      []readinessv1alpha1.ConditionRequirement{{Type: "example.com/Network", RequiredStatus: "True"}},
@@ -102,9 +102,8 @@ func unparsable(r *apiRule) {
 
 // node returns a node with the label pool=workers.
 func node(changes ...edit[corev1.Node]) *corev1.Node {
-	n := &corev1.Node{ObjectMeta: metav1.ObjectMeta{
-		Name: "n1", UID: "node", CreationTimestamp: metav1.NewTime(noon.Add(-time.Hour)), Labels: map[string]string{"pool": "workers"}, Annotations: map[string]string{},
-	}}
+	n := &corev1.Node{
+		Name: "n1", UID: "node", CreationTimestamp: metav1.NewTime(noon.Add(-time.Hour)), Labels: map[string]string{"pool": "workers"}, Annotations: map[string]string{}}
 	for _, change := range changes {
 		change(n)
 	}

@@ -7,7 +7,6 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/fettle-dev/fettle/internal/decide/racks"
-	"github.com/fettle-dev/fettle/internal/decide/spread"
 )
 
 // Limiter enforces maxTainted and limitPerFault. For each rule with a limit, it counts the nodes, so that a decision does not have
@@ -24,7 +23,7 @@ type Limiter struct {
 
 // totalEntry returns the entry of a node on maxTainted.
 func totalEntry(node string, by holder) []*faultEntry {
-	return []*faultEntry{{Candidate: spread.Candidate{Node: node}, holder: by}}
+	return []*faultEntry{{Node: node, holder: by}}
 }
 
 // Rebuild replaces the rules and recounts all nodes. The caller must reconcile every node afterwards. observe is

@@ -152,7 +152,7 @@ func lastModified(rule *readinessv1alpha1.NodeReadinessRule) *metav1.Time {
 
 func compileTaints(spec readinessv1alpha1.NodeReadinessRuleSpec) (held []Taint, withheld []ID) {
 	for _, t := range append([]readinessv1alpha1.TaintSpec{spec.Taint}, spec.Taints...) {
-		taint := Taint{ID: ID{Key: t.Key, Effect: t.Effect}, Value: t.Value}
+		taint := Taint{Key: t.Key, Effect: t.Effect, Value: t.Value}
 		if taint.Effect == corev1.TaintEffectNoExecute && !spec.AllowEviction {
 			if !slices.Contains(withheld, taint.ID) {
 				withheld = append(withheld, taint.ID)

@@ -62,7 +62,7 @@ func parse[T any](t *testing.T, parts ...string) *T {
 func (f *Fleet) add(t *testing.T, check string, age time.Duration, nodeParts ...string) string {
 	node := parse[corev1.Node](t, nodeParts...)
 	node.Name = fmt.Sprint("n", len(f.Nodes))
-	host := fettlev1alpha1.Host{ObjectMeta: metav1.ObjectMeta{Name: node.Name}}
+	host := fettlev1alpha1.Host{Name: node.Name}
 	host.Status.Agent = &fettlev1alpha1.HostAgent{}
 	if check != "" {
 		c := parse[fettlev1alpha1.HostCheck](t, check)

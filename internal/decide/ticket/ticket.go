@@ -158,7 +158,7 @@ func ofMaintenance(m *fettlev1alpha1.Maintenance, since time.Time, h faults.Heal
 
 func ofFault(c fettlev1alpha1.HostCheck, h faults.Health, history []*fettlev1alpha1.Maintenance) Ticket {
 	t := Ticket{Node: h.Node.Name, Since: c.Since.Time, Reason: c.Reason, Parts: c.Subjects, Health: h}
-	t.fault = faults.Onset{Fault: faults.Fault{Check: c.Check, Reason: c.Reason}, Since: c.Since.Time}
+	t.fault = faults.Onset{Check: c.Check, Reason: c.Reason, Since: c.Since.Time}
 	for _, m := range history {
 		if isAbout(m, h, c) && !t.InIncident() {
 			t.Repair = m

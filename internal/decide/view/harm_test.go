@@ -49,7 +49,7 @@ func (tc lateFaultCase) build(rebooted int) *rebootedFleet {
 	}
 	for i := range rebooted + tc.untouched {
 		name := fmt.Sprintf("gpu-%04d", i)
-		node := &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: name, UID: types.UID(name), Labels: map[string]string{corev1.LabelOSStable: "linux"}}}
+		node := &corev1.Node{Name: name, UID: types.UID(name), Labels: map[string]string{corev1.LabelOSStable: "linux"}}
 		node.Status.Allocatable = corev1.ResourceList{"nvidia.com/gpu": resource.MustParse("8")} // under DRA, the Host is read instead
 		node.Status.Conditions = []corev1.NodeCondition{
 			{Type: fettlev1alpha1.ConditionGPUHardwareHealthy, Status: corev1.ConditionTrue},
@@ -68,8 +68,8 @@ func (tc lateFaultCase) build(rebooted int) *rebootedFleet {
 		f.hosts[name] = host
 		if i < rebooted {
 			f.history[name] = []*fettlev1alpha1.Maintenance{{
-				ObjectMeta: metav1.ObjectMeta{Name: name},
-				Spec:       fettlev1alpha1.MaintenanceSpec{NodeName: name, Reason: fmt.Sprint("firmware-", i%tc.reasons)},
+				Name: name,
+				Spec: fettlev1alpha1.MaintenanceSpec{NodeName: name, Reason: fmt.Sprint("firmware-", i%tc.reasons)},
 				Status: fettlev1alpha1.MaintenanceStatus{
 					Phase: fettlev1alpha1.MaintenanceSucceeded, NodeUID: node.UID, StartTime: ago(time.Hour), EndTime: ago(30 * time.Minute),
 					Attempts: []fettlev1alpha1.Attempt{{Action: fettlev1alpha1.StepReboot, ActionTime: ago(time.Hour)}},

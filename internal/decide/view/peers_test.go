@@ -11,7 +11,7 @@ import (
 
 func TestForeignSign(t *testing.T) {
 	upgrade := func(state string) *corev1.Node {
-		return &corev1.Node{ObjectMeta: metav1.ObjectMeta{Labels: map[string]string{"nvidia.com/gpu-driver-upgrade-state": state}}}
+		return &corev1.Node{Labels: map[string]string{"nvidia.com/gpu-driver-upgrade-state": state}}
 	}
 	inProgress := func(status corev1.ConditionStatus, reason string) *corev1.Node {
 		return &corev1.Node{Status: corev1.NodeStatus{Conditions: []corev1.NodeCondition{{Type: "MaintenanceInProgress", Status: status, Reason: reason}}}}
@@ -24,7 +24,7 @@ func TestForeignSign(t *testing.T) {
 		busy bool
 	}{
 		"a plain node":                 {&corev1.Node{}, false},
-		"a node that is being deleted": {&corev1.Node{ObjectMeta: metav1.ObjectMeta{DeletionTimestamp: &metav1.Time{}}}, true},
+		"a node that is being deleted": {&corev1.Node{DeletionTimestamp: &metav1.Time{}}, true},
 		"a scale-down":                 {tainted("ToBeDeletedByClusterAutoscaler"), true},
 		"a candidate for a scale-down": {tainted("DeletionCandidateOfClusterAutoscaler"), false},
 		"a disruption by Karpenter":    {tainted("karpenter.sh/disrupted"), true},

@@ -12,7 +12,7 @@ import (
 func TestRestoreLastsUntilEachMaintenanceHasItsStatus(t *testing.T) {
 	now := metav1.Unix(1e9, 0)
 	harmful := fettlev1alpha1.MaintenanceStatus{Phase: fettlev1alpha1.MaintenanceQuarantined, Reason: maintenance.NodeLost, NodeUID: "lost", EndTime: &now}
-	m := &fettlev1alpha1.Maintenance{ObjectMeta: metav1.ObjectMeta{Name: "reboot", UID: "first"}}
+	m := &fettlev1alpha1.Maintenance{Name: "reboot", UID: "first"}
 	in := Maintenances{History: map[string][]*fettlev1alpha1.Maintenance{"lost": {m}}}
 	if in.awaitRestore() {
 		t.Error("a new request counts as a restore")

@@ -27,7 +27,7 @@ func TestOnlyNewNodesPassTheDefaultLimit(t *testing.T) {
 		"a young cluster gets a new NodeWright": {nodeAge: 5 * time.Minute, rolloutAge: time.Minute},
 		"a taint has kept it empty":             {nodeAge: time.Hour, rolloutAge: time.Minute, neverServed: true, want: true},
 	} {
-		node := &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "n", CreationTimestamp: metav1.NewTime(now.Add(-tc.nodeAge))}}
+		node := &corev1.Node{Name: "n", CreationTimestamp: metav1.NewTime(now.Add(-tc.nodeAge))}
 		if tc.neverServed {
 			node.Annotations = map[string]string{nodemeta.FirstServedAnnotation: nodemeta.NeverServedValue(node)}
 		}
@@ -35,7 +35,7 @@ func TestOnlyNewNodesPassTheDefaultLimit(t *testing.T) {
 		if tc.hasPackages {
 			summary.Packages = nodewrightv1alpha1.NodeState{"tuning|1.0.0": {}}
 		}
-		w := Compile(Source{Object: &nodewrightv1alpha1.NodeWright{ObjectMeta: metav1.ObjectMeta{CreationTimestamp: metav1.NewTime(now.Add(-tc.rolloutAge))}}}, nil)
+		w := Compile(Source{Object: &nodewrightv1alpha1.NodeWright{CreationTimestamp: metav1.NewTime(now.Add(-tc.rolloutAge))}}, nil)
 		policy := &fettlev1alpha1.FleetPolicySpec{Disruption: &fettlev1alpha1.DisruptionPolicy{}}
 		c := &Cluster{Now: now, Snapshot: NewSnapshot(policy, nil), Nodes: []*corev1.Node{node}}
 		r, _ := c.Rollout(w, []planner.Row{{Summary: summary}}, nil, harm.Failures{})

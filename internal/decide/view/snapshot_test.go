@@ -17,7 +17,7 @@ import (
 // An invalid object that was created without the webhook admits no node and puts no pod at risk.
 func TestInvalidSpecBlocksAdmission(t *testing.T) {
 	unreadable := metav1.LabelSelector{MatchExpressions: []metav1.LabelSelectorRequirement{{Key: "a", Operator: "Near"}}}
-	good := nodewrightv1alpha1.DeploymentPolicy{ObjectMeta: metav1.ObjectMeta{Name: "p"}, Spec: nodewrightv1alpha1.DeploymentPolicySpec{Default: nodewrightv1alpha1.PolicyDefault{
+	good := nodewrightv1alpha1.DeploymentPolicy{Name: "p", Spec: nodewrightv1alpha1.DeploymentPolicySpec{Default: nodewrightv1alpha1.PolicyDefault{
 		Budget: nodewrightv1alpha1.DeploymentBudget{Count: new(int32(1))}, Strategy: nodewrightv1alpha1.DeploymentStrategy{Fixed: &nodewrightv1alpha1.FixedStrategy{}},
 	}}}
 	bad := good.DeepCopy()
@@ -38,7 +38,7 @@ func TestInvalidSpecBlocksAdmission(t *testing.T) {
 		{name: "invalid node selector", change: func(nw *nodewrightv1alpha1.NodeWright) { nw.Spec.NodeSelectors = unreadable }, wantMessage: "spec.nodeSelectors"},
 		{name: "invalid pod selector", change: func(nw *nodewrightv1alpha1.NodeWright) { nw.Spec.PodNonInterruptLabels = unreadable }, wantMessage: "spec.podNonInterruptLabels", protects: true},
 	} {
-		nw := &nodewrightv1alpha1.NodeWright{ObjectMeta: metav1.ObjectMeta{Name: "gpu"}}
+		nw := &nodewrightv1alpha1.NodeWright{Name: "gpu"}
 		tc.change(nw)
 		w := Compile(Source{Object: nw, Policy: tc.policy}, nil)
 		if got := w.StopMessage(); (got == "") != (tc.wantMessage == "") || !strings.Contains(got, tc.wantMessage) {
@@ -78,7 +78,7 @@ func TestPauseStopsLaterNodeWrightsOnSameNode(t *testing.T) {
 
 // nodeWright returns a NodeWright with one package.
 func nodeWright(name string, changes ...func(*nodewrightv1alpha1.NodeWrightSpec)) *nodewrightv1alpha1.NodeWright {
-	nw := &nodewrightv1alpha1.NodeWright{ObjectMeta: metav1.ObjectMeta{Name: name}}
+	nw := &nodewrightv1alpha1.NodeWright{Name: name}
 	nw.Spec.NodeSelectors = metav1.LabelSelector{MatchLabels: map[string]string{"pool": "a"}}
 	nw.Spec.Packages = map[string]nodewrightv1alpha1.Package{"tuning": {Version: "1.0.0", Image: "example.com/tuning"}}
 	for _, change := range changes {

@@ -120,7 +120,7 @@ func (w *walker) visit(link, name string, redundant bool, depth int) {
 	case err != nil, depth > maxDepth:
 		return
 	case !exists(w.host, dir):
-		w.members = append(w.members, Member{Disk: Disk{Name: name, Address: name}, State: Gone, Redundant: redundant})
+		w.members = append(w.members, Member{Name: name, Address: name, State: Gone, Redundant: redundant})
 		return
 	case exists(w.host, dir+"/partition"):
 		dir = path.Dir(dir)

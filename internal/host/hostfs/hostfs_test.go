@@ -80,8 +80,8 @@ func TestReadFileResolvesLinksFromHostRoot(t *testing.T) {
 		if !errors.Is(err, want) {
 			t.Errorf("%s: got %v, want %v", path, err, want)
 		}
-		var at *fs.PathError
-		if !errors.As(err, &at) || at.Path != path || strings.Contains(err.Error(), dir) {
+		at, ok := errors.AsType[*fs.PathError](err)
+		if !ok || at.Path != path || strings.Contains(err.Error(), dir) {
 			t.Errorf("%s: error %q does not name the host path", path, err)
 		}
 	}

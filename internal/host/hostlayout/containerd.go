@@ -93,7 +93,7 @@ func runningContainerd(host *hostfs.Root, socket string) (c containerdInstance, 
 
 // readContainerdFiles reads a configuration file and its imports. It returns the defaults if the path is not absolute.
 func readContainerdFiles(host *hostfs.Root, first string) containerdInstance {
-	c := containerdInstance{Containerd: Containerd{RegistryDirs: slices.Clone(defaultRegistryDirs)}, registries: newContainerdRegistries(), certainty: Likely}
+	c := containerdInstance{RegistryDirs: slices.Clone(defaultRegistryDirs), registries: newContainerdRegistries(), certainty: Likely}
 	files := absolute([]string{first})
 	var version int // an import without a version has that of the first file
 	for i := 0; i < min(len(files), maxConfigFiles); i++ {

@@ -61,13 +61,14 @@ func parseRecord(data []byte) []record {
 		return nil
 	}
 	name, _, _ := strings.Cut(parsed.SensorName(), "\x00")
-	first := record{lun: data[atLUN] & 0x03, number: data[atNumber], Sensor: Sensor{
+	first := record{
+		lun: data[atLUN] & 0x03, number: data[atNumber],
 		Name:        strings.ToValidUTF8(name, "?"),
 		Type:        types.SensorType(data[atSensorType]),
 		ReadingType: types.EventReadingType(data[atReadingType]),
 		Entity:      Entity{ID: data[atEntity], Instance: data[atEntity+1] & 0x7f},
 		Defined:     definedStates(data),
-	}}
+	}
 	if parsed.Compact == nil || parsed.Compact.ShareCount < 2 {
 		return []record{first}
 	}

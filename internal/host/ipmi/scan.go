@@ -87,8 +87,8 @@ var errMalformed = errors.New("the response is too short")
 
 // isRejection reports whether a failed call got a response.
 func isRejection(err error) bool {
-	var code types.CompletionCode
-	return errors.As(err, &code) || errors.Is(err, errMalformed)
+	_, hasCode := errors.AsType[types.CompletionCode](err)
+	return hasCode || errors.Is(err, errMalformed)
 }
 
 func call(bmc transport, lun uint8, request types.Request, response types.Response) error {

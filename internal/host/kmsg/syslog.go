@@ -134,8 +134,8 @@ func (c *syslogSource) poll() error {
 		}
 	}
 	fresh := all
-	if at := bytes.LastIndex(all, c.tail); len(c.tail) > 0 && at >= 0 {
-		fresh = all[at+len(c.tail):]
+	if _, after, found := bytes.CutLast(all, c.tail); len(c.tail) > 0 && found {
+		fresh = after
 	} else {
 		c.overrun = len(c.tail) > 0
 	}

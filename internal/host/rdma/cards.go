@@ -58,7 +58,7 @@ func (r *Reader) model(dir string) string {
 
 func (r *Reader) function(address, model string) Function {
 	dir := path.Join(pciDevices, address)
-	f := Function{Device: Device{Address: address, Model: model, Root: r.RootPort(address)}}
+	f := Function{Address: address, Model: model, Root: r.RootPort(address)}
 	if driver, err := r.host.Resolve(dir + "/driver"); err == nil && r.exists(driver) {
 		f.Driver = path.Base(driver)
 	}

@@ -179,7 +179,7 @@ func (r *Reader) locate(name string) cachedDevice {
 	if d := r.devices[name]; os.SameFile(d.parent, parent) {
 		return d
 	}
-	d := cachedDevice{parent: parent, Device: Device{Virtual: r.exists(link + "/physfn")}}
+	d := cachedDevice{parent: parent, Virtual: r.exists(link + "/physfn")}
 	if at, err := r.host.Resolve(link); err == nil && isAddress(path.Base(at)) {
 		d.Address = path.Base(at)
 		d.Model = r.model(at)

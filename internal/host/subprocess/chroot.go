@@ -39,8 +39,8 @@ func (s Spec) launcher() (name string, args []string) {
 
 // IsChrootDenied reports whether a command with a Root was not executed because this process lacks CAP_SYS_CHROOT.
 func IsChrootDenied(err error) bool {
-	var failed *os.PathError
-	return errors.As(err, &failed) && failed.Op == opChroot && errors.Is(err, syscall.EPERM)
+	failed, ok := errors.AsType[*os.PathError](err)
+	return ok && failed.Op == opChroot && errors.Is(err, syscall.EPERM)
 }
 
 // Exists reports whether this process's root has an executable with this path, or with this name in PATH.

@@ -228,7 +228,8 @@ func parentOf(pid int) int {
 		return 0
 	}
 	// The name in parentheses may contain any character. The state and the parent's PID follow it.
-	after := bytes.Fields(stat[bytes.LastIndexByte(stat, ')')+1:])
+	_, fields, _ := bytes.CutLast(stat, []byte(")"))
+	after := bytes.Fields(fields)
 	if len(after) < 2 {
 		return 0
 	}

@@ -130,7 +130,7 @@ func (p *Process) Uninterruptible() bool {
 	for _, t := range threads {
 		stat, err := os.ReadFile(fmt.Sprintf("/proc/%d/task/%s/stat", p.Pid, t.Name()))
 		// The name in parentheses may contain any character. The state follows it.
-		if at := bytes.LastIndexByte(stat, ')'); err == nil && at >= 0 && bytes.HasPrefix(stat[at:], []byte(") D")) {
+		if _, fields, _ := bytes.CutLast(stat, []byte(")")); err == nil && bytes.HasPrefix(fields, []byte(" D")) {
 			return true
 		}
 	}

@@ -73,8 +73,8 @@ func (b *Bus) Reachable(ctx context.Context) error {
 
 // IsDenied reports whether the bus has denied access, as the SELinux policy of Bottlerocket does.
 func IsDenied(err error) bool {
-	var reply godbus.Error
-	return errors.Is(err, fs.ErrPermission) || errors.As(err, &reply) && reply.Name == "org.freedesktop.DBus.Error.AccessDenied"
+	reply, isReply := errors.AsType[godbus.Error](err)
+	return errors.Is(err, fs.ErrPermission) || isReply && reply.Name == "org.freedesktop.DBus.Error.AccessDenied"
 }
 
 // IsOutOfReach reports whether an error shows that the host offers the agent no bus, and not that its bus is down.

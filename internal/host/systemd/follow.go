@@ -122,8 +122,7 @@ func enableSignals(ctx context.Context, conn *godbus.Conn) error {
 	ctx, cancel := context.WithTimeout(ctx, subscribeTimeout)
 	defer cancel()
 	err := conn.Object(systemdName, systemdPath).CallWithContext(ctx, "org.freedesktop.systemd1.Manager.Subscribe", 0).Err
-	var reply godbus.Error
-	if errors.As(err, &reply) && reply.Name == "org.freedesktop.systemd1.AlreadySubscribed" {
+	if reply, ok := errors.AsType[godbus.Error](err); ok && reply.Name == "org.freedesktop.systemd1.AlreadySubscribed" {
 		return nil // systemd kept the subscription across a re-exec
 	}
 	return err

@@ -76,8 +76,7 @@ func (b *Bus) start(ctx context.Context, s Service) (started job, omitted []stri
 		if err == nil {
 			return job{action: "launch " + s.Name, conn: conn, result: ended}, omitted, nil
 		}
-		var reply godbus.Error
-		if errors.As(err, &reply) && reply.Name == errUnitExists {
+		if reply, ok := errors.AsType[godbus.Error](err); ok && reply.Name == errUnitExists {
 			return job{}, nil, fmt.Errorf("launch %s: %w", s.Name, ErrExists)
 		}
 		unknown := unknownProperty.FindStringSubmatch(err.Error())

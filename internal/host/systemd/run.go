@@ -74,8 +74,7 @@ func (b *Bus) Stop(ctx context.Context, name string) error {
 	}
 	ended := make(chan string, 1)
 	if _, err := conn.StopUnitContext(callCtx, name, "replace", ended); err != nil {
-		var reply godbus.Error
-		if errors.As(err, &reply) && reply.Name == "org.freedesktop.systemd1.NoSuchUnit" {
+		if reply, ok := errors.AsType[godbus.Error](err); ok && reply.Name == "org.freedesktop.systemd1.NoSuchUnit" {
 			return nil
 		}
 		return b.handleCallError(conn, "stop "+name, err)
@@ -93,8 +92,7 @@ func (b *Bus) Clear(ctx context.Context, name string) error {
 		return err
 	}
 	if err := conn.ResetFailedUnitContext(ctx, name); err != nil {
-		var reply godbus.Error
-		if errors.As(err, &reply) && reply.Name == "org.freedesktop.systemd1.NoSuchUnit" {
+		if reply, ok := errors.AsType[godbus.Error](err); ok && reply.Name == "org.freedesktop.systemd1.NoSuchUnit" {
 			return nil
 		}
 		return b.handleCallError(conn, "reset "+name, err)

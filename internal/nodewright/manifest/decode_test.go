@@ -109,8 +109,8 @@ func TestDecodeRejects(t *testing.T) {
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			got, err := manifest.Decode("f.yaml", []byte(tc.content))
-			var errs strictyaml.Errors
-			if !errors.As(err, &errs) || len(got.Objects) > 0 {
+			errs, ok := errors.AsType[strictyaml.Errors](err)
+			if !ok || len(got.Objects) > 0 {
 				t.Fatalf("%+v, %v", got, err)
 			}
 			for _, want := range tc.wantText {
@@ -218,8 +218,8 @@ func FuzzDecode(f *testing.F) {
 	f.Fuzz(func(t *testing.T, content []byte) {
 		got, err := manifest.Decode("f.yaml", content)
 		if err != nil {
-			var errs strictyaml.Errors
-			if !errors.As(err, &errs) || len(got.Objects) > 0 {
+			errs, ok := errors.AsType[strictyaml.Errors](err)
+			if !ok || len(got.Objects) > 0 {
 				t.Fatalf("%+v: %v", got, err)
 			}
 			for _, msg := range errs {

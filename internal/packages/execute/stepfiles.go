@@ -22,8 +22,7 @@ func (e *Executor) RemoveStaleStepFiles() error {
 	live := e.store.LiveAttemptIDs() // read after listing, because an attempt is stored before its first file is written
 	var errs []error
 	for _, file := range files {
-		name := filepath.Base(file)
-		name = name[:strings.LastIndex(name, ".service.")] // a NodeWright's name may contain ".service." too
+		name, _, _ := strings.CutLast(filepath.Base(file), ".service.") // a NodeWright's name may contain ".service." too
 		if len(name) < 2*attemptIDBytes || !live[name[len(name)-2*attemptIDBytes:]] {
 			errs = append(errs, RemoveIfExists(file))
 		}

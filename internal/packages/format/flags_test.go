@@ -28,8 +28,8 @@ func FuzzFlag(f *testing.F) {
 			if !strings.HasPrefix(path.Clean(name), "x/1.0.0/") {
 				t.Errorf("%q is outside the flags directory", name)
 			}
-			at := strings.LastIndexByte(name, '_')
-			text, err := base64.StdEncoding.DecodeString(name[at+1:])
+			_, encoded, _ := strings.CutLast(name, "_")
+			text, err := base64.StdEncoding.DecodeString(encoded)
 			if err != nil || !strings.HasPrefix(string(text), "[") || !strings.HasSuffix(string(text), "]") {
 				t.Errorf("%q decodes to %q, error %v; want Python lists", name, text, err)
 			}

@@ -9,7 +9,6 @@ import (
 	"testing"
 	"time"
 
-	v1 "github.com/google/go-containerregistry/pkg/v1"
 	"github.com/google/go-containerregistry/pkg/v1/empty"
 	"github.com/google/go-containerregistry/pkg/v1/mutate"
 
@@ -40,7 +39,7 @@ func newBusyRegistry(t *testing.T, status int, header http.Header) *busyRegistry
 		})
 	})
 	content := build(t, archive(t, entry{name: "a", content: "1"}))
-	b.ref = pushImage(t, host, mutate.AppendManifests(empty.Index, mutate.IndexAddendum{Add: content, Descriptor: v1.Descriptor{Platform: &image.Platform}}))
+	b.ref = pushImage(t, host, mutate.AppendManifests(empty.Index, mutate.IndexAddendum{Add: content, Platform: &image.Platform}))
 	digest, digestErr := content.Digest()
 	manifest, err := content.Manifest()
 	if err := errors.Join(digestErr, err); err != nil {

@@ -36,7 +36,7 @@ func TestTagConfirmsTheDigestsOfAllItsPlatforms(t *testing.T) {
 		digest, err := content.Digest()
 		check(err)
 		digests = append(digests, digest.String())
-		index = mutate.AppendManifests(index, mutate.IndexAddendum{Add: content, Descriptor: v1.Descriptor{Platform: &platform}})
+		index = mutate.AppendManifests(index, mutate.IndexAddendum{Add: content, Platform: &platform})
 	}
 	ref := image.Reference{Repository: server.Listener.Addr().String() + "/tuning", Version: "1.0.0"}
 	tag, err := name.NewTag(ref.String())

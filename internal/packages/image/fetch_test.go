@@ -55,8 +55,8 @@ func TestIndexIsPinnedByIndexDigest(t *testing.T) {
 	ours := build(t, archive(t, entry{name: "ours"}))
 	other := build(t, archive(t, entry{name: "other"}))
 	index := mutate.AppendManifests(empty.Index,
-		mutate.IndexAddendum{Add: other, Descriptor: v1.Descriptor{Platform: &v1.Platform{OS: "linux", Architecture: "none"}}},
-		mutate.IndexAddendum{Add: ours, Descriptor: v1.Descriptor{Platform: &image.Platform}})
+		mutate.IndexAddendum{Add: other, Platform: &v1.Platform{OS: "linux", Architecture: "none"}},
+		mutate.IndexAddendum{Add: ours, Platform: &image.Platform})
 	ref := pushImage(t, startRegistry(t, nil), index)
 	want, err := index.Digest()
 	if err != nil {
@@ -97,8 +97,8 @@ func TestDigestTakesPrecedenceOverTag(t *testing.T) {
 
 func reasonOf(t *testing.T, err error) string {
 	t.Helper()
-	var f *image.Failure
-	if !errors.As(err, &f) {
+	f, ok := errors.AsType[*image.Failure](err)
+	if !ok {
 		t.Fatalf("%v", err)
 	}
 	if !image.Reasons.Has(f.Reason) {

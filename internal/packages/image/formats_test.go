@@ -73,7 +73,7 @@ func TestZstdLayers(t *testing.T) {
 }
 
 func TestIndexWithoutHostPlatformIsNotFound(t *testing.T) {
-	other := mutate.IndexAddendum{Add: build(t), Descriptor: v1.Descriptor{Platform: &v1.Platform{OS: "linux", Architecture: "none"}}}
+	other := mutate.IndexAddendum{Add: build(t), Platform: &v1.Platform{OS: "linux", Architecture: "none"}}
 	_, err := pull(t, image.Registry{}, pushImage(t, startRegistry(t, nil), mutate.AppendManifests(empty.Index, other)))
 	if got := reasonOf(t, err); got != image.NotFound {
 		t.Errorf("got reason %s, want ImageNotFound: %v", got, err)

@@ -116,7 +116,7 @@ func TestFromFile(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		inner := mutate.AppendManifests(empty.Index, mutate.IndexAddendum{Add: two, Descriptor: v1.Descriptor{Platform: &image.Platform}})
+		inner := mutate.AppendManifests(empty.Index, mutate.IndexAddendum{Add: two, Platform: &image.Platform})
 		if err := path.AppendIndex(inner); err != nil {
 			t.Fatal(err)
 		}

@@ -29,8 +29,8 @@ func (r Registry) CheckPolicy(imageName string, others ...Source) error {
 func registrySource(imageName string) Source {
 	source := Source{Transport: "docker"}
 	ref, err := name.ParseReference(imageName)
-	if i := strings.LastIndex(imageName, ":"); err != nil && i > 0 { // a version such as 1.0.0+b1 is not a valid tag
-		ref, err = name.NewTag(imageName[:i], name.WithDefaultTag(imageName[i+1:]))
+	if repository, tag, found := strings.CutLast(imageName, ":"); err != nil && found { // a version such as 1.0.0+b1 is not a valid tag
+		ref, err = name.NewTag(repository, name.WithDefaultTag(tag))
 	}
 	if err != nil { // the image of a file needs no valid name, and the policy's defaults apply to it
 		return source

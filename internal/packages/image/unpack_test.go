@@ -107,8 +107,8 @@ func TestHostileImages(t *testing.T) {
 				limits = largeLimits
 			}
 			_, err := pushAndUnpack(t, limits, archive(t, tc.entries...))
-			var f *image.Failure
-			if !errors.As(err, &f) {
+			f, ok := errors.AsType[*image.Failure](err)
+			if !ok {
 				t.Fatalf("%v", err)
 			}
 			if f.Reason != tc.reason || !strings.Contains(f.Error(), tc.wantErr) {

@@ -75,10 +75,9 @@ func (i childConfig) run() {
 	images, err := image.Open(i.Images, image.Limits{Bytes: 1 << 30, Entries: 1000})
 	fail(err)
 	startTime := time.Now()
-	r, err := runner.New(runner.Options{Environment: execute.Environment{
+	r, err := runner.New(runner.Options{
 		Host: host, Units: systemd.NewBus(busSocket(i.BusDir, i.Boot)), ServiceWatch: 10 * time.Millisecond, StateDir: i.State, StepBinary: i.Step, Reached: i.reached, Root: format.DefaultRoot, Logs: format.DefaultLogs,
-		Images: images, Boot: i.Boot, Uptime: func() time.Duration { return time.Hour + time.Since(startTime) }, Log: log,
-	}})
+		Images: images, Boot: i.Boot, Uptime: func() time.Duration { return time.Hour + time.Since(startTime) }, Log: log})
 	fail(err)
 	r.SetWork(i.Work)
 	ctx, end := context.WithCancel(context.Background())

@@ -65,10 +65,9 @@ func newIdleRunner(t *testing.T, units execute.Units, registry http.RoundTripper
 		t.Fatal(err)
 	}
 	startTime := time.Now()
-	r, err := New(Options{Environment: execute.Environment{
+	r, err := New(Options{
 		Host: host, Units: units, StateDir: filepath.Join(dir, "state"), Root: format.DefaultRoot, Logs: format.DefaultLogs, Boot: "boot",
-		Registry: image.Registry{Transport: registry, IdleTimeout: 24 * time.Hour}, Images: images, Uptime: func() time.Duration { return time.Since(startTime) }, Log: slog.New(slog.DiscardHandler),
-	}})
+		Registry: image.Registry{Transport: registry, IdleTimeout: 24 * time.Hour}, Images: images, Uptime: func() time.Duration { return time.Since(startTime) }, Log: slog.New(slog.DiscardHandler)})
 	if err != nil {
 		t.Fatal(err)
 	}

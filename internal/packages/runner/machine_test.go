@@ -119,11 +119,10 @@ func (h *host) start(t *testing.T, works ...execute.Work) (r *runner.Runner, sto
 		units = h.wrapUnits(bus)
 	}
 	startTime := time.Now()
-	r, err = runner.New(runner.Options{Environment: execute.Environment{
+	r, err = runner.New(runner.Options{
 		Host: root, Units: units, StateDir: h.stateDir, StepBinary: filepath.Join(h.state, "fettle-step"), Root: h.root, Logs: h.logs,
 		Images: images, Boot: boot, Uptime: func() time.Duration { return time.Hour + time.Since(startTime) },
-		Log: slog.New(slog.NewTextHandler(io.Discard, nil)),
-	}})
+		Log: slog.New(slog.NewTextHandler(io.Discard, nil))})
 	if err != nil {
 		t.Fatal(err)
 	}

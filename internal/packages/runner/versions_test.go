@@ -98,7 +98,7 @@ func TestCorruptStateFileIsRejected(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			_, err = runner.New(runner.Options{Environment: execute.Environment{StateDir: dir}})
+			_, err = runner.New(runner.Options{StateDir: dir})
 			if !errors.Is(err, statefile.ErrDamaged) || !strings.Contains(err.Error(), "package state of this host is lost") || !strings.Contains(err.Error(), tc.message) || !strings.Contains(err.Error(), path) {
 				t.Errorf("%v", err)
 			}

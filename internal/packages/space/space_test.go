@@ -14,7 +14,7 @@ func TestCheck(t *testing.T) {
 	kubelet, other := smalldisk.Tmpfs(t, "size=10000m,nr_inodes=1000"), smalldisk.Tmpfs(t, "size=10000m")
 	boot := smalldisk.Tmpfs(t, "size=400m")
 	need := func(dir string, mebibytes int64) space.Need {
-		return space.Need{Dir: filepath.Join(dir, "not/there/yet"), Size: space.Size{Bytes: mebibytes << 20, Files: 1}}
+		return space.Need{Dir: filepath.Join(dir, "not/there/yet"), Bytes: mebibytes << 20, Files: 1}
 	}
 	forRootDir := func(n space.Need) space.Need { n.ForRootDir = true; return n }
 	for _, tc := range []struct {
@@ -34,7 +34,7 @@ func TestCheck(t *testing.T) {
 		{"but its files must fit", []space.Need{forRootDir(need(boot, 401))}, "1 MiB are missing"},
 		{"and it has one for images", []space.Need{need(boot, 1)}, "of which 512 MiB must stay free (work.images.reserve)"},
 		{"nothing to write", []space.Need{{Dir: boot}}, ""},
-		{"inodes", []space.Need{{Dir: kubelet, Size: space.Size{Files: 960}}}, "11 inodes are missing"},
+		{"inodes", []space.Need{{Dir: kubelet, Files: 960}}, "11 inodes are missing"},
 	} {
 		err := space.Reserve{Bytes: space.DefaultReserve, Watched: []string{kubelet, "/absent"}, HostRoot: "/"}.Check(tc.needs...)
 		if (err == nil) != (tc.want == "") || !strings.Contains(fmt.Sprint(err), tc.want) {

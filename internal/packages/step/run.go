@@ -94,8 +94,8 @@ func (v *Verdict) run(stop context.Context, o Order, out *output) error {
 	})
 	err = cmd.Wait()
 	v.Stopped = !ended()
-	var exit *exec.ExitError
-	if err != nil && !errors.As(err, &exit) && !errors.Is(err, exec.ErrWaitDelay) {
+	_, hasExited := errors.AsType[*exec.ExitError](err)
+	if err != nil && !hasExited && !errors.Is(err, exec.ErrWaitDelay) {
 		return fmt.Errorf("wait for exit: %w", err)
 	}
 	status, _ := cmd.ProcessState.Sys().(syscall.WaitStatus)

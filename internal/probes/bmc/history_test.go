@@ -21,7 +21,7 @@ type server struct {
 }
 
 func newServer(t *testing.T, sensors ...ipmi.Sensor) *server {
-	s := &server{fakeBMC: fakeBMC{sensors: sensors}, file: filepath.Join(t.TempDir(), "baselines.json")}
+	s := &server{sensors: sensors, file: filepath.Join(t.TempDir(), "baselines.json")}
 	s.startAgent("first")
 	t.Cleanup(func() { s.env.Baselines.Close() })
 	return s

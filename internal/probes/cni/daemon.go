@@ -198,7 +198,7 @@ func (p *daemonProbe) loadPlugins() ([]*libcni.PluginConfig, bool) {
 
 func (p *daemonProbe) findDir() {
 	found := hostlayout.ReadRuntime(p.env.Host)
-	p.config = configChecker{host: p.env.Host, ConfigOptions: ConfigOptions{ConfigDir: p.ConfigDir}}.withDirs(found.CNI)
+	p.config = configChecker{host: p.env.Host, ConfigDir: p.ConfigDir}.withDirs(found.CNI)
 	p.dirFound = time.Now()
 	unknownRuntime := found.Socket != "" && found.Certainty == hostlayout.Guessed
 	severalRuntimes := found.SocketGuessed && len(hostlayout.KnownSockets(p.env.Host)) > 1

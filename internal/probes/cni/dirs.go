@@ -59,7 +59,7 @@ type configProbe struct {
 }
 
 func newConfigProbe(env probes.Env, o ConfigOptions) probes.Probe {
-	p := &configProbe{configChecker: configChecker{host: env.Host, ConfigOptions: o}, configWatch: newConfigWatch(env.Host)}
+	p := &configProbe{host: env.Host, ConfigOptions: o, configWatch: newConfigWatch(env.Host)}
 	p.removal = &removalFilter{env: env}
 	if env.Sockets != nil {
 		p.cri = runtime.NewCRI(env.Host, env.Sockets, "")

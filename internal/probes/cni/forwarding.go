@@ -69,7 +69,7 @@ func (p forwardingProbe) Run(context.Context) health.Result {
 	if _, err := p.host.Stat(kubeletDir); isNotExist(err) {
 		return probes.NotApplicable("no kubelet has run on this host: %s does not exist", kubeletDir)
 	}
-	files, err := configChecker{host: p.host, ConfigOptions: ConfigOptions{ConfigDir: p.ConfigDir}}.withRuntimeDirs().configFiles()
+	files, err := configChecker{host: p.host, ConfigDir: p.ConfigDir}.withRuntimeDirs().configFiles()
 	switch {
 	case isNotExist(err), err == nil && len(files) == 0:
 		return probes.NotApplicable("there is no CNI configuration")

@@ -104,7 +104,7 @@ type addressRange struct {
 // findPool returns the host-local pool of the CNI configuration that the runtime uses. An invalid configuration has no
 // pool; cni-config reports it.
 func (ip ipamProbe) findPool() (p pool, found bool, err error) {
-	config := configChecker{host: ip.host, ConfigOptions: ConfigOptions{ConfigDir: ip.ConfigDir}}.withRuntimeDirs()
+	config := configChecker{host: ip.host, ConfigDir: ip.ConfigDir}.withRuntimeDirs()
 	files, err := config.configFiles()
 	if isNotExist(err) || err == nil && len(files) == 0 {
 		return pool{}, false, nil

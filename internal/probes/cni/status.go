@@ -66,7 +66,7 @@ var Status = probes.Define(probes.Kind{
 }, func() StatusOptions {
 	return StatusOptions{ConfigDir: "/etc/cni/net.d", BinDirs: []string{"/opt/cni/bin", "/usr/lib/cni"}}
 }, func(env probes.Env, o StatusOptions) probes.Probe {
-	return &statusFilter{env: env, probe: statusProbe{configChecker{host: env.Host, ConfigOptions: ConfigOptions{ConfigDir: o.ConfigDir, BinDirs: o.BinDirs}}}}
+	return &statusFilter{env: env, probe: statusProbe{configChecker{host: env.Host, ConfigDir: o.ConfigDir, BinDirs: o.BinDirs}}}
 })
 
 // statusFilter keeps a slow plugin, a restart of its daemon and an outage of the API server from failing cni-status.

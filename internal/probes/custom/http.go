@@ -230,8 +230,7 @@ func classifyHTTPError(target string, err error) health.Result {
 
 // describeCertError formats a certificate error without the current time, so that the message is stable.
 func describeCertError(err error) string {
-	var invalid x509.CertificateInvalidError
-	if errors.As(err, &invalid) && invalid.Reason == x509.Expired {
+	if invalid, ok := errors.AsType[x509.CertificateInvalidError](err); ok && invalid.Reason == x509.Expired {
 		return "the certificate has expired or is not yet valid"
 	}
 	return err.Error()

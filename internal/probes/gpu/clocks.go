@@ -57,7 +57,7 @@ var Clocks = probes.Define(probes.Kind{
 	Thresholds:  health.Thresholds{Failure: 1, Success: 1},
 	DependsOn:   []string{checkNVML},
 }, func() ClocksOptions { return ClocksOptions{Window: 10 * time.Minute, Percent: 30} }, func(env probes.Env, o ClocksOptions) probes.Probe {
-	p := &clocksProbe{sampler: &sampler{machine: env.NVIDIA}, host: env.Host, baselines: env.Baselines, clocksEvaluator: clocksEvaluator{ClocksOptions: o, history: map[string][]clockObservation{}}}
+	p := &clocksProbe{sampler: &sampler{machine: env.NVIDIA}, host: env.Host, baselines: env.Baselines, ClocksOptions: o, history: map[string][]clockObservation{}}
 	p.baselines.Load(clocksBaseline, &p.constant)
 	return p
 })

@@ -23,7 +23,7 @@ func expectResult(t *testing.T, what string, got health.Result, reason, message 
 }
 
 func TestECCErrorsLastUntilReset(t *testing.T) {
-	j := memoryEvaluator{MemoryOptions: MemoryOptions{ECCWindow: time.Hour}, errors: map[string]eccErrors{}}
+	j := memoryEvaluator{ECCWindow: time.Hour, errors: map[string]eccErrors{}}
 	persistent := true
 	newCheck := func(count uint64, after time.Duration) health.Result {
 		return j.evaluate([]protocol.Device{{PCI: gpuAddress, Persistence: &persistent, ECC: &protocol.ECC{Enabled: true, Volatile: &count}}}, start.Add(after))
@@ -97,7 +97,7 @@ func TestUnreportedLinksCountAsInactive(t *testing.T) {
 }
 
 func TestThrottlingIsEvaluatedOverWindow(t *testing.T) {
-	j := clocksEvaluator{ClocksOptions: ClocksOptions{Window: 10 * time.Minute, Percent: 30}, history: map[string][]clockObservation{}}
+	j := clocksEvaluator{Window: 10 * time.Minute, Percent: 30, history: map[string][]clockObservation{}}
 	now := start
 	newCheck := func(bits protocol.ClockReason) health.Result {
 		now = now.Add(30 * time.Second)
@@ -123,7 +123,7 @@ func TestThrottlingIsEvaluatedOverWindow(t *testing.T) {
 }
 
 func TestTemperatureHysteresis(t *testing.T) {
-	j := temperatureEvaluator{TemperatureOptions: TemperatureOptions{Clear: 3}, hot: map[string]bool{}}
+	j := temperatureEvaluator{Clear: 3, hot: map[string]bool{}}
 	limit := 90
 	newCheck := func(degrees int) health.Result {
 		return j.evaluate([]protocol.Device{{PCI: gpuAddress, Temperature: &protocol.Temperature{GPU: &degrees, Slowdown: &limit}}}, start)
@@ -155,8 +155,8 @@ func TestMIGConfiguration(t *testing.T) {
 }
 
 func TestThreadIsReportedAfterStuckAfter(t *testing.T) {
-	l := &processesProbe{ProcessesOptions: ProcessesOptions{StuckAfter: 5 * time.Minute}}
-	isBlocked := task{thread: thread{id: 42, startTime: "1000"}, name: "python3", uninterruptible: true}
+	l := &processesProbe{StuckAfter: 5 * time.Minute}
+	isBlocked := task{id: 42, startTime: "1000", name: "python3", uninterruptible: true}
 	at := func(minutes int, tasks ...task) health.Result {
 		return l.evaluate(tasks, start.Add(time.Duration(minutes)*time.Minute))
 	}
@@ -170,7 +170,7 @@ func TestThreadIsReportedAfterStuckAfter(t *testing.T) {
 	other := isBlocked
 	other.startTime = "2000"
 	expectResult(t, "another thread with the same ID", at(13, other), "OK", "")
-	kernelThread := task{thread: thread{id: 7, startTime: "1"}, name: "nvidia-modeset/", uninterruptible: true, kernelThread: true}
+	kernelThread := task{id: 7, startTime: "1", name: "nvidia-modeset/", uninterruptible: true, kernelThread: true}
 	at(20, kernelThread)
 	expectResult(t, "a kernel thread", at(30, kernelThread), "OK", "")
 }
@@ -178,7 +178,7 @@ func TestThreadIsReportedAfterStuckAfter(t *testing.T) {
 func TestParseStat(t *testing.T) {
 	const line = "1234 (nvidia-smi) D 1 1234 1234 0 -1 4194560 100 0 0 0 1 2 0 0 20 0 1 0 98765 1000 10 18446744073709551615 1 1 0 0\n"
 	got, err := parseStat([]byte(line))
-	if want := (task{thread: thread{id: 1234, startTime: "98765"}, name: "nvidia-smi", uninterruptible: true}); err != nil || got != want {
+	if want := (task{id: 1234, startTime: "98765", name: "nvidia-smi", uninterruptible: true}); err != nil || got != want {
 		t.Errorf("%+v, %v", got, err)
 	}
 	if got, err := parseStat([]byte(strings.Replace(line, "nvidia-smi", "a) D (b", 1))); err != nil || got.name != "a) D (b" {
@@ -208,7 +208,7 @@ func TestUnreachableDevices(t *testing.T) {
 	sample := func(unreached ...protocol.Code) protocol.Sample {
 		s := protocol.Sample{Devices: []protocol.Device{{PCI: gpuAddress}}}
 		for i, code := range unreached {
-			s.Unreached = append(s.Unreached, protocol.Unreached{Index: i + 1, Failure: protocol.Failure{Call: "nvmlDeviceGetHandleByIndex_v2", Code: code}})
+			s.Unreached = append(s.Unreached, protocol.Unreached{Index: i + 1, Call: "nvmlDeviceGetHandleByIndex_v2", Code: code})
 		}
 		return s
 	}

@@ -25,9 +25,9 @@ func FuzzSamples(f *testing.F) {
 			return
 		}
 		devices := m.Sample.Devices
-		memory := memoryEvaluator{MemoryOptions: MemoryOptions{ECCWindow: time.Hour, ECCLife: 1}, errors: map[string]eccErrors{}}
-		clocks := clocksEvaluator{ClocksOptions: ClocksOptions{Window: time.Minute, Percent: 1}, history: map[string][]clockObservation{}}
-		hot := temperatureEvaluator{TemperatureOptions: TemperatureOptions{Clear: 3}, hot: map[string]bool{}}
+		memory := memoryEvaluator{ECCWindow: time.Hour, ECCLife: 1, errors: map[string]eccErrors{}}
+		clocks := clocksEvaluator{Window: time.Minute, Percent: 1, history: map[string][]clockObservation{}}
+		hot := temperatureEvaluator{Clear: 3, hot: map[string]bool{}}
 		for kind, got := range map[*probes.Kind]health.Result{
 			&Devices: evaluateDevices([]string{gpuAddress}, *m.Sample, new(unknownErrorTracker).observe([]string{gpuAddress}, *m.Sample, start)), &Recovery: evaluateRecovery(devices, len(devices) > 1), &Memory: memory.evaluate(devices, start),
 			&NVLink: newNVLinkEvaluator(NVLinkOptions{Errors: 1, Recoveries: 1, Window: time.Hour}).evaluate(devices, true, start),

@@ -131,7 +131,7 @@ func (s survey) portsOfFailedCards() (failed ports) {
 }
 
 func absentPortOf(f rdma.Function) *port {
-	return &port{Port: rdma.Port{Name: f.Address, Device: f.Device}, absent: true, tornDown: f.TornDown}
+	return &port{Name: f.Address, Device: f.Device, absent: true, tornDown: f.TornDown}
 }
 
 // readLayout keeps what it has found, because GPUs and routes can disappear together with a port.

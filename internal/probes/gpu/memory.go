@@ -76,7 +76,7 @@ var Memory = probes.Define(probes.Kind{
 	Thresholds:  health.Thresholds{Failure: 1, Success: 1},
 	DependsOn:   []string{checkNVML},
 }, func() MemoryOptions { return MemoryOptions{ECCWindow: time.Hour} }, func(env probes.Env, o MemoryOptions) probes.Probe {
-	l := &memoryProbe{sampler: &sampler{machine: env.NVIDIA}, baselines: env.Baselines, memoryEvaluator: memoryEvaluator{MemoryOptions: o, errors: map[string]eccErrors{}}}
+	l := &memoryProbe{sampler: &sampler{machine: env.NVIDIA}, baselines: env.Baselines, MemoryOptions: o, errors: map[string]eccErrors{}}
 	l.replacements = env.Replacements
 	l.baselines.Load(memoryBaseline, &l.errors)
 	for i, f := range permanentFaults {

@@ -165,7 +165,7 @@ type nvlinkState struct {
 }
 
 func newNVLinkEvaluator(o NVLinkOptions) *nvlinkEvaluator {
-	return &nvlinkEvaluator{NVLinkOptions: o, nvlinkState: nvlinkState{MaxActive: map[string]int{}, RecentRecoveries: map[string]*counterWindow{}, RecentErrors: map[string]*counterWindow{}}}
+	return &nvlinkEvaluator{NVLinkOptions: o, MaxActive: map[string]int{}, RecentRecoveries: map[string]*counterWindow{}, RecentErrors: map[string]*counterWindow{}}
 }
 
 func (e *nvlinkEvaluator) evaluate(devices []protocol.Device, hasSwitches bool, now time.Time) health.Result {

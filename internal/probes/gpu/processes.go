@@ -229,7 +229,7 @@ func parseStat(content []byte) (task, error) {
 		return task{}, errors.New("invalid process stat format")
 	}
 	return task{
-		thread: thread{id: id, startTime: fields[statStartTime]}, name: string(content[opening+1 : closing]),
+		id: id, startTime: fields[statStartTime], name: string(content[opening+1 : closing]),
 		uninterruptible: fields[statState] == "D", kernelThread: flags&flagKThread != 0,
 	}, nil
 }

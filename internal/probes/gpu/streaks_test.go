@@ -30,7 +30,7 @@ func TestUnknownErrorMustLast(t *testing.T) {
 }
 
 func TestOverheatingMustLast(t *testing.T) {
-	e := temperatureEvaluator{TemperatureOptions: TemperatureOptions{Below: 10, Clear: 3}, hot: map[string]bool{}}
+	e := temperatureEvaluator{Below: 10, Clear: 3, hot: map[string]bool{}}
 	for _, step := range []struct {
 		name            string
 		minute, degrees int

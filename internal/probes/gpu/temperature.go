@@ -46,7 +46,7 @@ var Temperature = probes.Define(probes.Kind{
 	Thresholds:  health.Thresholds{Failure: 3, Success: 3},
 	DependsOn:   []string{checkNVML},
 }, func() TemperatureOptions { return TemperatureOptions{Clear: 3} }, func(env probes.Env, o TemperatureOptions) probes.Probe {
-	p := &temperatureProbe{sampler: &sampler{machine: env.NVIDIA}, baselines: env.Baselines, temperatureEvaluator: temperatureEvaluator{TemperatureOptions: o, hot: map[string]bool{}}}
+	p := &temperatureProbe{sampler: &sampler{machine: env.NVIDIA}, baselines: env.Baselines, TemperatureOptions: o, hot: map[string]bool{}}
 	p.baselines.Load(temperatureBaseline, &p.atLimit)
 	for part := range p.atLimit {
 		p.hot[part] = true

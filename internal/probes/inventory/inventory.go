@@ -14,8 +14,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	"github.com/fettle-dev/fettle/internal/health"
 	"github.com/fettle-dev/fettle/internal/host/hostfs"
@@ -98,7 +97,7 @@ type Store struct {
 // unreadable file counts as empty.
 func Read(dir string, host *hostfs.Root) *Store {
 	s := &Store{dir: dir, machine: machineOf(host), current: map[string]int{}}
-	s.seen = record{owner: owner{Host: new(identity.Read(host))}, Counts: map[string]int{}}
+	s.seen = record{Host: new(identity.Read(host)), Counts: map[string]int{}}
 	if stored, ok := s.read(seenFile); ok {
 		s.seen = stored
 	}
@@ -209,7 +208,7 @@ func (s *Store) Accept() (map[string]int, error) {
 	if len(s.current) == 0 {
 		return nil, errors.New("this host has no GPUs or InfiniBand ports, and no record of any")
 	}
-	accepted := record{owner: s.seen.owner, Acceptance: uuid.NewString(), Counts: maps.Clone(s.current), Accepted: map[string]bool{}}
+	accepted := record{owner: s.seen.owner, Acceptance: uuid.New().String(), Counts: maps.Clone(s.current), Accepted: map[string]bool{}}
 	for kind := range s.current {
 		accepted.Accepted[kind] = true
 	}

@@ -18,13 +18,13 @@ func FuzzCounters(f *testing.F) {
 	f.Add("131071")
 	f.Fuzz(func(t *testing.T, text string) {
 		if threads, err := parseThreadCount(text); err == nil {
-			l := &processIDsProbe{ProcessIDsOptions: ProcessIDsOptions{DegradedPercent: 80, FatalPercent: 95}, levels: map[string]level{}}
+			l := &processIDsProbe{DegradedPercent: 80, FatalPercent: 95, levels: map[string]level{}}
 			if r := l.evaluate([]pidUsage{{usage: usage{threads, 100}, name: "a limit"}}); (r.Verdict == health.OK) != (threads < 80) {
 				t.Errorf("%d of 100 threads: %+v", threads, r)
 			}
 		}
 		if open, err := parseFileNr(text); err == nil {
-			l := &fileHandlesProbe{FileHandlesOptions: FileHandlesOptions{DegradedPercent: 80, FatalPercent: 95}}
+			l := &fileHandlesProbe{DegradedPercent: 80, FatalPercent: 95}
 			if r := l.evaluate(open); FileHandles.ValidateResult(r) != nil {
 				t.Errorf("%+v: %+v", open, r)
 			}

@@ -57,7 +57,7 @@ func TestMemoryErrors(t *testing.T) {
 
 func TestControllerWithoutCountersDoesNotHideOthers(t *testing.T) {
 	dir := t.TempDir()
-	l := &memoryErrorsProbe{host: hostRoot(t, dir), MemoryErrorsOptions: MemoryErrorsOptions{Uncorrected: 1}, now: time.Now}
+	l := &memoryErrorsProbe{host: hostRoot(t, dir), Uncorrected: 1, now: time.Now}
 	write(t, dir, "sys/devices/system/edac/mc/mc0/uevent", "")
 	write(t, dir, "sys/devices/system/edac/mc/mc1/ue_count", "2")
 	write(t, dir, "sys/devices/system/edac/mc/mc1/ce_count", "0")

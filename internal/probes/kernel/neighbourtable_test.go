@@ -22,7 +22,7 @@ func neighbourStat(entries, overflows, secondCPUOverflows int) string {
 func TestNeighbourTable(t *testing.T) {
 	dir := t.TempDir()
 	now := time.Now()
-	l := &neighboursProbe{proc: proc{hostRoot(t, dir)}, NeighboursOptions: NeighboursOptions{DegradedPercent: 90}, now: func() time.Time { return now }, tables: map[string]*neighbourTableState{}}
+	l := &neighboursProbe{proc: proc{hostRoot(t, dir)}, DegradedPercent: 90, now: func() time.Time { return now }, tables: map[string]*neighbourTableState{}}
 	write(t, dir, "proc/loadavg", "0.00 0.00 0.00 1/100 200") // makes the host's /proc appear mounted
 	expect(t, l.Run(t.Context()), health.NotApplicable, health.ReasonNotApplicable, "the kernel exposes no neighbour table statistics")
 	const healthy = "the neighbour tables have free entries"

@@ -107,9 +107,7 @@ var Accelerator = probes.Define(probes.Kind{
 
 func newAcceleratorProbe(env probes.Env, o ProcessesOption) probes.Probe {
 	log := NewLog(env.KernelLog, acceleratorCheck, acceleratorRules, o.FromProcesses)
-	p := &acceleratorProbe{env: env, present: make(chan struct{}), builtInProbe: builtInProbe{
-		Log: log, table: acceleratorReasons, rules: acceleratorRules,
-	}}
+	p := &acceleratorProbe{env: env, present: make(chan struct{}), Log: log, table: acceleratorReasons, rules: acceleratorRules}
 	p.review = func(faults []tally.Fault, now time.Duration) []tally.Fault {
 		return slices.DeleteFunc(dropHarmlessAMDFaults(log, env.Host, faults, now), p.mayBeUnrelated)
 	}

@@ -44,8 +44,8 @@ type task struct{ name, id string }
 func tasksOf(f tally.Fault) (tasks []task) {
 	for _, message := range append([]string{f.Text}, f.Recent...) {
 		if both, ok := hungTask.Parse(message); ok {
-			colon := strings.LastIndexByte(both, ':')
-			tasks = append(tasks, task{name: both[:colon], id: both[colon+1:]})
+			name, id, _ := strings.CutLast(both, ":")
+			tasks = append(tasks, task{name: name, id: id})
 		}
 	}
 	return tasks

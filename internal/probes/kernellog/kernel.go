@@ -199,14 +199,15 @@ func newKernelProbe(env probes.Env, o ProcessesOption) probes.Probe {
 	log := NewLog(env.KernelLog, "kernel-log", kernelRules, o.FromProcesses)
 	causes := NewLog(env.KernelLog, "kernel-log", hangCauseRules, o.FromProcesses)
 	hangs := &criticalHangs{host: env.Host, servers: fileServers{log: causes, host: env.Host}, finished: map[string]time.Duration{}}
-	return kernelProbe{causes: causes, driver: newDriverHangs(env, o.FromProcesses, hangs.isServerDown), baselines: env.Baselines, builtInProbe: builtInProbe{
+	return kernelProbe{
+		causes: causes, driver: newDriverHangs(env, o.FromProcesses, hangs.isServerDown), baselines: env.Baselines,
 		Log: log, table: kernelReasons, rules: kernelRules, overrunReason: Overrun,
 		review: func(faults []tally.Fault, now time.Duration) []tally.Fault {
 			faults = append(faults, stillHungTasks(log, env.Host, now)...)
 			hangs.downgrade(faults, now)
 			return dropHarmlessAMDFaults(log, env.Host, faults, now)
 		},
-	}}
+	}
 }
 
 // kernelProbe also follows the messages that explain a hung task.

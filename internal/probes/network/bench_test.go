@@ -21,7 +21,7 @@ func BenchmarkRun(b *testing.B) {
 	}
 	defer ns.Close()
 	add := func(name, cidr string) int {
-		must.NoError(b, netlink.LinkAdd(&netlink.Veth{LinkAttrs: netlink.LinkAttrs{Name: name}, PeerName: name + "p"}))
+		must.NoError(b, netlink.LinkAdd(&netlink.Veth{Name: name, PeerName: name + "p"}))
 		l, err := netlink.LinkByName(name)
 		must.NoError(b, err)
 		peer, err := netlink.LinkByName(name + "p")
@@ -33,7 +33,7 @@ func BenchmarkRun(b *testing.B) {
 		must.NoError(b, netlink.LinkSetUp(l))
 		return l.Attrs().Index
 	}
-	must.NoError(b, netlink.LinkSetUp(&netlink.Device{LinkAttrs: netlink.LinkAttrs{Index: 1, Name: "lo"}}))
+	must.NoError(b, netlink.LinkSetUp(&netlink.Device{Index: 1, Name: "lo"}))
 	uplink := add("up0", "10.9.0.2/24")
 	for pod := range 110 {
 		add(fmt.Sprintf("veth%d", pod), fmt.Sprintf("10.9.%d.1/24", pod+1))
@@ -55,7 +55,7 @@ func BenchmarkRun(b *testing.B) {
 		}
 	})
 	b.Run("default-route", func(b *testing.B) {
-		p := &defaultRouteProbe{host: host, DefaultRouteOptions: DefaultRouteOptions{Families: "any"}}
+		p := &defaultRouteProbe{host: host, Families: "any"}
 		runtime.LockOSThread() // a sub-benchmark runs in a separate goroutine
 		must.NoError(b, netns.Set(ns))
 		b.ReportAllocs()

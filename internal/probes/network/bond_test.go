@@ -30,7 +30,7 @@ func TestBondMemberFailure(t *testing.T) {
 		must.NoError(s, netlink.LinkSetMaster(s.link(name), s.link("bond0")))
 	}
 	s.up("bond0")
-	must.NoError(s, netlink.LinkAdd(&netlink.Vlan{LinkAttrs: netlink.LinkAttrs{Name: "vlan7", ParentIndex: s.link("bond0").Attrs().Index}, VlanId: 7, VlanProtocol: netlink.VLAN_PROTOCOL_8021Q}))
+	must.NoError(s, netlink.LinkAdd(&netlink.Vlan{Name: "vlan7", ParentIndex: s.link("bond0").Attrs().Index, VlanId: 7, VlanProtocol: netlink.VLAN_PROTOCOL_8021Q}))
 	s.up("vlan7")
 	s.addAddress("vlan7", "10.9.0.2/24")
 	f := s.follow(s.interfaces(defaultOptions))

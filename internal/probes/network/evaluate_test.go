@@ -127,10 +127,10 @@ func TestUplinksAreRemembered(t *testing.T) {
 func TestEvaluateDefaultRoute(t *testing.T) {
 	four, six := netip.MustParseAddr("10.0.0.1"), netip.MustParseAddr("fe80::1")
 	route4 := func(l link) routeState {
-		return routeState{defaultRoute: defaultRoute{family: ipv4, link: l.index, gateway: four}, iface: l}
+		return routeState{family: ipv4, link: l.index, gateway: four, iface: l}
 	}
 	route6 := func(l link) routeState {
-		return routeState{defaultRoute: defaultRoute{family: ipv6, link: l.index, gateway: six}, iface: l}
+		return routeState{family: ipv6, link: l.index, gateway: six, iface: l}
 	}
 	unreachable := func(w routeState) routeState { w.gatewayFailed = true; return w }
 	dead := func(w routeState) routeState { w.dead = true; return w }

@@ -99,12 +99,12 @@ func TestConfiguredInterfaces(t *testing.T) {
 	f.awaitTriggeredResult(health.Fatal, InterfaceMissing, "no interface matches tun7", "tun7")
 
 	// A driver that does not track the operational state reports "unknown". The carrier then decides.
-	must.NoError(s, netlink.LinkAdd(&netlink.Tuntap{LinkAttrs: netlink.LinkAttrs{Name: "tun7"}, Mode: netlink.TUNTAP_MODE_TUN, NonPersist: false}))
+	must.NoError(s, netlink.LinkAdd(&netlink.Tuntap{Name: "tun7", Mode: netlink.TUNTAP_MODE_TUN, NonPersist: false}))
 	s.addAddress("tun7", "10.9.2.2/32")
 	s.up("tun7")
 	f.awaitTriggeredResult(health.Fatal, InterfaceNoCarrier, "tun7 has no carrier", "tun7")
 	must.NoError(s, netlink.LinkDel(s.link("tun7")))
-	must.NoError(s, netlink.LinkAdd(&netlink.Ifb{LinkAttrs: netlink.LinkAttrs{Name: "tun7"}}))
+	must.NoError(s, netlink.LinkAdd(&netlink.Ifb{Name: "tun7"}))
 	s.addAddress("tun7", "10.9.2.2/32")
 	s.up("tun7")
 	if got := s.link("tun7").Attrs().OperState; got != netlink.OperUnknown {

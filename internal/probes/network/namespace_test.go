@@ -82,7 +82,7 @@ func (s testNamespace) down(name string) {
 // addVethPair creates a veth pair, brings both ends up and waits until the kernel reports a carrier.
 func (s testNamespace) addVethPair(name, peer string) {
 	s.Helper()
-	must.NoError(s, netlink.LinkAdd(&netlink.Veth{LinkAttrs: netlink.LinkAttrs{Name: name}, PeerName: peer}))
+	must.NoError(s, netlink.LinkAdd(&netlink.Veth{Name: name, PeerName: peer}))
 	s.up(peer, name)
 	for deadline := time.Now().Add(waitTimeout); s.link(name).Attrs().OperState != netlink.OperUp; time.Sleep(5 * time.Millisecond) {
 		if time.Now().After(deadline) {

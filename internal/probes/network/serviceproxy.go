@@ -196,8 +196,8 @@ func dialErrorResult(ctx context.Context, address string, err error) health.Resu
 
 // hasNoRoute reports whether the destination of a failed connection has no route, or a route that rejects packets.
 func hasNoRoute(failure error) bool {
-	var dial *net.OpError
-	if !errors.As(failure, &dial) {
+	dial, ok := errors.AsType[*net.OpError](failure)
+	if !ok {
 		return false
 	}
 	to, known := dial.Addr.(*net.TCPAddr)

@@ -24,10 +24,10 @@ func TestTunnels(t *testing.T) {
 	const none, healthy = "the host has no VXLAN tunnel that is bound to an interface", "tunnel MTUs fit the underlying interfaces"
 	expectRun(health.NotApplicable, health.ReasonNotApplicable, none)
 	s.addVethPair("up0", "far0")
-	must.NoError(s, netlink.LinkAdd(&netlink.Vxlan{LinkAttrs: netlink.LinkAttrs{Name: "free.1"}, VxlanId: 9, Port: 8473, FlowBased: true}))
+	must.NoError(s, netlink.LinkAdd(&netlink.Vxlan{Name: "free.1", VxlanId: 9, Port: 8473, FlowBased: true}))
 	expectRun(health.NotApplicable, health.ReasonNotApplicable, none)
 	must.NoError(s, netlink.LinkAdd(&netlink.Vxlan{
-		LinkAttrs: netlink.LinkAttrs{Name: "flannel.1", MTU: 1450}, VxlanId: 1, Port: 8472, VtepDevIndex: s.link("up0").Attrs().Index, SrcAddr: net.IPv4(10, 9, 0, 2),
+		Name: "flannel.1", MTU: 1450, VxlanId: 1, Port: 8472, VtepDevIndex: s.link("up0").Attrs().Index, SrcAddr: net.IPv4(10, 9, 0, 2),
 	}))
 	expectRun(health.OK, health.ReasonOK, healthy)
 	must.NoError(s, netlink.LinkSetMTU(s.link("up0"), 1400))

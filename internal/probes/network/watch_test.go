@@ -61,7 +61,7 @@ func TestDroppedMessagesTriggerRun(t *testing.T) {
 	awaitTrigger(t, entered, "subscription started")
 	// Irrelevant messages fill the buffer while the trigger is blocked.
 	for range 50 {
-		must.NoError(s, netlink.LinkAdd(&netlink.Ifb{LinkAttrs: netlink.LinkAttrs{Name: "pod0"}}))
+		must.NoError(s, netlink.LinkAdd(&netlink.Ifb{Name: "pod0"}))
 		must.NoError(s, netlink.LinkDel(s.link("pod0")))
 	}
 	close(release)
@@ -101,7 +101,7 @@ func TestPodChurnTriggersNoRun(t *testing.T) {
 		s.addAddress("eth0", "10.9.3.2/24")
 		must.NoError(s, netlink.LinkDel(s.link("veth0")))
 	}
-	must.NoError(s, netlink.LinkAdd(&netlink.Ifb{LinkAttrs: netlink.LinkAttrs{Name: "last0"}}))
+	must.NoError(s, netlink.LinkAdd(&netlink.Ifb{Name: "last0"}))
 	awaitTrigger(t, done, "the last interface")
 	if n := triggersBefore.Load(); n != 1 {
 		t.Errorf("got %d triggers before the last interface, want only the initial one", n)

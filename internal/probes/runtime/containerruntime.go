@@ -158,8 +158,7 @@ func callErrorResult(f *callError) health.Result {
 	resultFor := func(reason, format string, args ...any) health.Result {
 		return probes.ResultFor(containerRuntimeReasons, reason, format, args...)
 	}
-	var errno syscall.Errno
-	switch isErrno := errors.As(f.connectErr, &errno); {
+	switch errno, isErrno := errors.AsType[syscall.Errno](f.connectErr); {
 	case f.canceled:
 		return resultFor(RuntimeNotAsked, "the check of %s was canceled", f.socket)
 	case f.socket == "" && f.connectErr == nil:

@@ -7,7 +7,6 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/fettle-dev/fettle/internal/health"
-	"github.com/fettle-dev/fettle/internal/host/systemd"
 	"github.com/fettle-dev/fettle/test/property"
 )
 
@@ -15,7 +14,7 @@ var start = time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
 
 // unit returns a loaded unit with the given ActiveState and SubState.
 func unit(name, active, sub string) unitState {
-	return unitState{Unit: systemd.Unit{Name: name, Load: "loaded", Active: active, Sub: sub}}
+	return unitState{Name: name, Load: "loaded", Active: active, Sub: sub}
 }
 
 func with(u unitState, set func(*unitState)) unitState {
@@ -57,18 +56,18 @@ func TestEvaluateUnits(t *testing.T) {
 		{name: "stopped with a queued start", units: []unitState{with(unit("needed.service", "inactive", "dead"), func(u *unitState) { u.Queued = true })}, reason: health.ReasonOK, message: "healthy units: needed.service"},
 		{name: "failed with a queued start", units: []unitState{with(unit("needed.service", "failed", "failed"), func(u *unitState) { u.Queued = true })}, reason: health.ReasonOK, message: "healthy units: needed.service"},
 		{name: "oneshot succeeded", units: []unitState{with(unit("needed.service", "inactive", "dead"), func(u *unitState) { u.succeeded = true })}, reason: health.ReasonOK, message: "healthy units: needed.service"},
-		{name: "not installed", units: []unitState{{Unit: systemd.Unit{Name: "needed.service", Load: "not-found", Active: "inactive", Sub: "dead"}}}, reason: UnitNotFound, message: "needed.service is not-found"},
-		{name: "masked", units: []unitState{{Unit: systemd.Unit{Name: "needed.service", Load: "masked", Active: "inactive", Sub: "dead"}}}, reason: UnitNotFound, message: "needed.service is masked"},
+		{name: "not installed", units: []unitState{{Name: "needed.service", Load: "not-found", Active: "inactive", Sub: "dead"}}, reason: UnitNotFound, message: "needed.service is not-found"},
+		{name: "masked", units: []unitState{{Name: "needed.service", Load: "masked", Active: "inactive", Sub: "dead"}}, reason: UnitNotFound, message: "needed.service is masked"},
 		{name: "unknown state", units: []unitState{unit("needed.service", "maintenance", "maintenance")}, reason: UnitNotActive, message: "needed.service is maintenance (maintenance)"},
 
-		{name: "not installed and not required", set: installed, units: []unitState{{Unit: systemd.Unit{Name: "needed.service", Load: "not-found", Active: "inactive"}}}, reason: health.ReasonNotApplicable, message: "none of the units is installed and enabled on this host"},
+		{name: "not installed and not required", set: installed, units: []unitState{{Name: "needed.service", Load: "not-found", Active: "inactive"}}, reason: health.ReasonNotApplicable, message: "none of the units is installed and enabled on this host"},
 		{name: "installed and not enabled", set: installed, units: []unitState{with(unit("needed.service", "inactive", "dead"), func(u *unitState) { u.enabled = "disabled" })}, reason: health.ReasonNotApplicable, message: "none of the units is installed and enabled on this host"},
 		{name: "installed, enabled and stopped", set: installed, units: []unitState{with(unit("needed.service", "inactive", "dead"), func(u *unitState) { u.enabled = "enabled" })}, reason: UnitNotActive, message: "needed.service is inactive (dead)"},
 		{name: "installed, enabled for this boot and stopped", set: installed, units: []unitState{with(unit("needed.service", "inactive", "dead"), func(u *unitState) { u.enabled = "enabled-runtime" })}, reason: UnitNotActive, message: "needed.service is inactive (dead)"},
 		{name: "installed, not enabled, and failed when it was started", set: installed, units: []unitState{unit("needed.service", "failed", "failed")}, reason: UnitFailed, message: "needed.service has failed"},
 
 		{name: "optional unit failed", set: optionally, units: []unitState{unit("needed.service", "failed", "failed")}, reason: OptionalUnitDown, message: "needed.service has failed"},
-		{name: "optional unit is not installed", set: optionally, units: []unitState{{Unit: systemd.Unit{Name: "needed.service", Load: "not-found"}}}, reason: OptionalUnitDown, message: "needed.service is not-found"},
+		{name: "optional unit is not installed", set: optionally, units: []unitState{{Name: "needed.service", Load: "not-found"}}, reason: OptionalUnitDown, message: "needed.service is not-found"},
 		{
 			name:   "required unit takes precedence over optional unit",
 			set:    func(o *UnitsOptions) { o.OptionalUnits = []string{"a.service"} },

@@ -113,7 +113,7 @@ func TestUsageMessageNamesWorstThreshold(t *testing.T) {
 			}
 		})
 	}
-	l := rootProbe{RootOptions: RootOptions{Path: "/data", UsageOptions: UsageOptions{SpaceFatalBytes: 20 << 30, SpaceFatalPercent: 1}}}
+	l := rootProbe{Path: "/data", SpaceFatalBytes: 20 << 30, SpaceFatalPercent: 1}
 	if got := l.evaluateUsage(l.Path, &l.usageLevels, usage{space: amount{free: gib, total: 1000 * gib}}).Message; got != "/data: less than 1% or 20Gi of space is free" {
 		t.Errorf("%q", got)
 	}

@@ -22,7 +22,7 @@ func TestFailedProbeCountsOnlyForAnUnboundComputeGPU(t *testing.T) {
 		if err := os.MkdirAll(host.Path(path.Join("/sys/bus/pci/devices", address, tc.entry)), 0o755); err != nil {
 			t.Fatal(err)
 		}
-		p := &xidProbe{env: env, Options: Options{Shipped: true}, present: make(chan struct{})}
+		p := &xidProbe{env: env, Shipped: true, present: make(chan struct{})}
 		p.follow()
 		faults := []tally.Fault{{Object: address, Text: "nvidia: probe of " + address + " failed with error -1"}}
 		if got := p.dropHarmlessLoadFailures(faults, tc.found, time.Hour); len(got) != tc.want {

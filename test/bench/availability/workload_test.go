@@ -108,7 +108,7 @@ func (w workload) run(t *testing.T, start func(*cluster)) (done []time.Duration)
 func startCluster(t *testing.T, sim *simcluster.Cluster, nodes int) *cluster {
 	c := &cluster{Cluster: sim, t: t}
 	must.NoError(t, c.Create(t.Context(), &fettlev1alpha1.FleetPolicy{
-		ObjectMeta: metav1.ObjectMeta{Name: fettlev1alpha1.FleetPolicyName},
+		Name: fettlev1alpha1.FleetPolicyName,
 		Spec: fettlev1alpha1.FleetPolicySpec{
 			Disruption:            &fettlev1alpha1.DisruptionPolicy{MaxUnavailable: intstr.FromString(fmt.Sprint(budgetPercent, "%"))},
 			PodNonInterruptLabels: &metav1.LabelSelector{MatchLabels: jobLabels},
@@ -140,8 +140,8 @@ func startCluster(t *testing.T, sim *simcluster.Cluster, nodes int) *cluster {
 
 func (c *cluster) job(node int) *corev1.Pod {
 	return &corev1.Pod{
-		ObjectMeta: metav1.ObjectMeta{Namespace: metav1.NamespaceDefault, Name: c.nodes.Name(node), Labels: jobLabels},
-		Spec:       corev1.PodSpec{NodeName: c.nodes.Name(node), TerminationGracePeriodSeconds: new(int64(0))},
+		Namespace: metav1.NamespaceDefault, Name: c.nodes.Name(node), Labels: jobLabels,
+		Spec: corev1.PodSpec{NodeName: c.nodes.Name(node), TerminationGracePeriodSeconds: new(int64(0))},
 	}
 }
 
@@ -152,7 +152,7 @@ func (c *cluster) endJob(node int) {
 }
 
 func rollOut(c *cluster) {
-	nw := &nodewrightv1alpha1.NodeWright{ObjectMeta: metav1.ObjectMeta{Name: "kernel"}}
+	nw := &nodewrightv1alpha1.NodeWright{Name: "kernel"}
 	nw.Spec.InterruptionBudget = &nodewrightv1alpha1.InterruptionBudget{Percent: new(int32(budgetPercent))}
 	nw.Spec.Packages = map[string]nodewrightv1alpha1.Package{
 		"kernel": {Version: "1.0.0", Image: "example.com/kernel", Interrupt: &nodewrightv1alpha1.Interrupt{Type: nodewrightv1alpha1.InterruptReboot}},
@@ -164,7 +164,7 @@ func rollOut(c *cluster) {
 func rebootWhenIdle(c *cluster) {
 	for node := range c.nodes.Size() {
 		must.NoError(c.t, c.Create(c.t.Context(), &fettlev1alpha1.Maintenance{
-			ObjectMeta: metav1.ObjectMeta{GenerateName: c.nodes.Name(node) + "-"},
+			GenerateName: c.nodes.Name(node) + "-",
 			Spec: fettlev1alpha1.MaintenanceSpec{
 				NodeName: c.nodes.Name(node), Reason: "kernel", WhenIdle: true, Steps: []fettlev1alpha1.MaintenanceStep{{Reboot: &fettlev1alpha1.EmptyStep{}}},
 			},

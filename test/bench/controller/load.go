@@ -49,7 +49,7 @@ type node struct {
 func (b *bench) createRules(ctx context.Context) error {
 	for i := range b.rules {
 		rule := &readinessv1alpha1.NodeReadinessRule{
-			ObjectMeta: metav1.ObjectMeta{Name: fmt.Sprintf("rule-%03d", i)},
+			Name: fmt.Sprintf("rule-%03d", i),
 			Spec: readinessv1alpha1.NodeReadinessRuleSpec{
 				NodeSelector:    readinessv1alpha1.NodeSelector{MatchLabels: map[string]readinessv1alpha1.LabelValue{poolLabel: controlled}},
 				Conditions:      []readinessv1alpha1.ConditionRequirement{{Type: conditionType(i), RequiredStatus: corev1.ConditionTrue}},
@@ -121,7 +121,7 @@ func (l *loop) toggleTaint(ctx context.Context, n *node, rule int) error {
 // setRequiredStatus edits a rule so that it taints nodes whose condition does not have the given status.
 func (b *bench) setRequiredStatus(ctx context.Context, rule int, status corev1.ConditionStatus) error {
 	patch := fmt.Sprintf(`[{"op":"replace","path":"/spec/conditions/0/requiredStatus","value":%q}]`, status)
-	edited := &readinessv1alpha1.NodeReadinessRule{ObjectMeta: metav1.ObjectMeta{Name: fmt.Sprintf("rule-%03d", rule)}}
+	edited := &readinessv1alpha1.NodeReadinessRule{Name: fmt.Sprintf("rule-%03d", rule)}
 	if err := b.cluster.rules.Patch(ctx, edited, client.RawPatch(types.JSONPatchType, []byte(patch))); err != nil {
 		return err
 	}

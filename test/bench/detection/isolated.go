@@ -15,7 +15,6 @@ import (
 	"github.com/vishvananda/netns"
 	"google.golang.org/grpc"
 	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	runtimev1 "k8s.io/cri-api/pkg/apis/runtime/v1"
 
 	"github.com/fettle-dev/fettle/test/e2e/stack"
@@ -61,7 +60,7 @@ func (i *isolated) start(ctx context.Context, s *stack.Stack) (err error) {
 	if err := errors.Join(err, i.setRuntime(ctx, false), i.relayTo(ctx, strings.TrimPrefix(s.ControlPlane.Config().Host, "https://"))); err != nil {
 		return err
 	}
-	node := &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: isolatedNode, Labels: map[string]string{corev1.LabelHostname: isolatedNode}}}
+	node := &corev1.Node{Name: isolatedNode, Labels: map[string]string{corev1.LabelHostname: isolatedNode}}
 	if err := s.Client.Create(ctx, node); err != nil {
 		return err
 	}

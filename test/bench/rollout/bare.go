@@ -28,7 +28,7 @@ func (b *bench) bareLoop(ctx context.Context) (result, error) {
 	b.fleet.StopWork()
 	template := b.watcher.example()
 	err := b.fleet.Each(func(i int) error { // one request to delete thousands would time out in the API server
-		return b.api.Delete(ctx, &fettlev1alpha1.HostWork{ObjectMeta: metav1.ObjectMeta{Name: b.fleet.Name(i)}})
+		return b.api.Delete(ctx, &fettlev1alpha1.HostWork{Name: b.fleet.Name(i)})
 	})
 	if err != nil {
 		return result{}, err
@@ -75,8 +75,8 @@ type loop struct {
 // rollOutNode performs all writes and waits for one node, in order.
 func (l *loop) rollOutNode(ctx context.Context, node *corev1.Node) error {
 	work := &fettlev1alpha1.HostWork{
-		ObjectMeta: metav1.ObjectMeta{Name: node.Name, OwnerReferences: []metav1.OwnerReference{{APIVersion: "v1", Kind: "Node", Name: node.Name, UID: node.UID}}},
-		Spec:       *l.template.Spec.DeepCopy(),
+		Name: node.Name, OwnerReferences: []metav1.OwnerReference{{APIVersion: "v1", Kind: "Node", Name: node.Name, UID: node.UID}},
+		Spec: *l.template.Spec.DeepCopy(),
 	}
 	work.Spec.NodeUID = node.UID
 	admission := work.Spec.Work[0].Admission

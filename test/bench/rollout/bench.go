@@ -12,7 +12,6 @@ import (
 	"github.com/go-logr/logr"
 	corev1 "k8s.io/api/core/v1"
 	eventsv1 "k8s.io/api/events/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	apiruntime "k8s.io/apimachinery/pkg/runtime"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/log"
@@ -179,7 +178,7 @@ func (b *bench) waitJoined(ctx context.Context) error {
 // startRollout creates the DeploymentPolicy, if any, and the NodeWright.
 func (b *bench) startRollout(ctx context.Context) error {
 	if spec := b.policySpec(); spec != nil {
-		policy := &nodewrightv1alpha1.DeploymentPolicy{ObjectMeta: metav1.ObjectMeta{Name: nodeWright}, Spec: *spec}
+		policy := &nodewrightv1alpha1.DeploymentPolicy{Name: nodeWright, Spec: *spec}
 		if err := b.api.Create(ctx, policy); err != nil {
 			return err
 		}

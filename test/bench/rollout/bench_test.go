@@ -6,7 +6,6 @@ import (
 	"testing"
 	"time"
 
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/utils/ptr"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
@@ -30,7 +29,7 @@ func TestSmallRollout(t *testing.T) {
 		policy: &nodewrightv1alpha1.DeploymentPolicySpec{Default: nodewrightv1alpha1.PolicyDefault{
 			Budget: nodewrightv1alpha1.DeploymentBudget{Count: ptr.To[int32](ceiling)},
 			Strategy: nodewrightv1alpha1.DeploymentStrategy{Exponential: &nodewrightv1alpha1.ExponentialStrategy{
-				BatchLimits: nodewrightv1alpha1.BatchLimits{InitialBatch: 3, BatchThreshold: 50}, GrowthFactor: 2,
+				InitialBatch: 3, BatchThreshold: 50, GrowthFactor: 2,
 			}},
 		}},
 		fails: func(i int, task stages.Task) bool {
@@ -71,8 +70,8 @@ func TestSmallRollout(t *testing.T) {
 
 	repaired.Store(true)
 	retry := &fettlev1alpha1.Operation{
-		ObjectMeta: metav1.ObjectMeta{Name: "retry"},
-		Spec:       fettlev1alpha1.OperationSpec{Action: fettlev1alpha1.ActionRetry, NodeWright: nodeWright, Package: nodeWright},
+		Name: "retry",
+		Spec: fettlev1alpha1.OperationSpec{Action: fettlev1alpha1.ActionRetry, NodeWright: nodeWright, Package: nodeWright},
 	}
 	if err := b.api.Create(t.Context(), retry); err != nil {
 		t.Fatal(err)

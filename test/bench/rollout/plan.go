@@ -64,7 +64,7 @@ func (p plan) newNodeWright() *nodewrightv1alpha1.NodeWright {
 		interrupt = nodewrightv1alpha1.Interrupt{Type: nodewrightv1alpha1.InterruptReboot}
 	}
 	nw := &nodewrightv1alpha1.NodeWright{
-		ObjectMeta: metav1.ObjectMeta{Name: nodeWright},
+		Name: nodeWright,
 		Spec: nodewrightv1alpha1.NodeWrightSpec{
 			NodeSelectors: metav1.LabelSelector{MatchLabels: map[string]string{poolLabel: pool}},
 			Packages: map[string]nodewrightv1alpha1.Package{nodeWright: {

@@ -12,7 +12,6 @@ import (
 	"github.com/go-logr/logr"
 	coordinationv1 "k8s.io/api/coordination/v1"
 	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/fields"
 	"k8s.io/apimachinery/pkg/runtime"
 	toolscache "k8s.io/client-go/tools/cache"
@@ -116,7 +115,7 @@ func (c *cluster) watchTaints(ctx context.Context) {
 		ObjectType:    &corev1.Node{},
 		Transform: func(o any) (any, error) {
 			n := o.(*corev1.Node)
-			return &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: n.Name, ResourceVersion: n.ResourceVersion}, Spec: n.Spec}, nil
+			return &corev1.Node{Name: n.Name, ResourceVersion: n.ResourceVersion, Spec: n.Spec}, nil
 		},
 		Handler: toolscache.ResourceEventHandlerFuncs{AddFunc: func(o any) { count(o, 1) }, UpdateFunc: func(was, is any) { count(is, 1); count(was, -1) }},
 	})
@@ -173,7 +172,7 @@ func (c *cluster) until(ctx context.Context, every time.Duration, missing func()
 // createRule creates a rule that taints the nodes on which a condition is not True.
 func (c *cluster) createRule(ctx context.Context, name, condition string) error {
 	return c.api.Create(ctx, &readinessv1alpha1.NodeReadinessRule{
-		ObjectMeta: metav1.ObjectMeta{Name: name},
+		Name: name,
 		Spec: readinessv1alpha1.NodeReadinessRuleSpec{
 			NodeSelector:    readinessv1alpha1.NodeSelector{MatchLabels: map[string]readinessv1alpha1.LabelValue{corev1.LabelOSStable: "linux"}},
 			Conditions:      []readinessv1alpha1.ConditionRequirement{{Type: condition, RequiredStatus: corev1.ConditionTrue}},

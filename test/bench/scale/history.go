@@ -81,7 +81,7 @@ func (c *cluster) playHistory(ctx context.Context) error {
 	}
 	for i := range pools {
 		err := c.api.Create(ctx, &fettlev1alpha1.Maintenance{
-			ObjectMeta: metav1.ObjectMeta{Name: nodeName(i) + "-reboot"}, // unlike a generated name, this leaves a record on the Node
+			Name: nodeName(i) + "-reboot", // unlike a generated name, this leaves a record on the Node
 			Spec: fettlev1alpha1.MaintenanceSpec{
 				NodeName: nodeName(i), Reason: "kernel update", Bulk: true, Steps: []fettlev1alpha1.MaintenanceStep{{Reboot: &fettlev1alpha1.EmptyStep{}}},
 			},

@@ -143,7 +143,7 @@ func (c *cluster) failBriefly(ctx context.Context, i int) error {
 // rollOut lets a rollout to all nodes run for a while, and returns the completed nodes from its status.
 func (c *cluster) rollOut(ctx context.Context) (string, error) {
 	nw := &nodewrightv1alpha1.NodeWright{
-		ObjectMeta: metav1.ObjectMeta{Name: "tuning"},
+		Name: "tuning",
 		Spec: nodewrightv1alpha1.NodeWrightSpec{
 			AdditionalTolerations: []nodewrightv1alpha1.Toleration{{Operator: "Exists"}},
 			Packages: map[string]nodewrightv1alpha1.Package{"tuning": {

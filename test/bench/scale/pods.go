@@ -17,13 +17,11 @@ func daemonPod(i, n int) *corev1.Pod {
 	const anyUID = "00000000-0000-0000-0000-000000000000"
 	name := fmt.Sprint("daemon-", n)
 	pod := &corev1.Pod{
-		ObjectMeta: metav1.ObjectMeta{
-			Namespace: metav1.NamespaceSystem, Name: fmt.Sprintf("%s-%06d", name, i), UID: uidFor(anyUID, (i+1)*daemonsPerNode+n),
-			Labels:          map[string]string{"app.kubernetes.io/name": name, "controller-revision-hash": "5d8f7c9b64", "pod-template-generation": "1"},
-			OwnerReferences: []metav1.OwnerReference{{APIVersion: "apps/v1", Kind: "DaemonSet", Name: name, UID: uidFor(anyUID, n), Controller: new(true)}},
-		},
-		Spec:   corev1.PodSpec{NodeName: nodeName(i)},
-		Status: corev1.PodStatus{Phase: corev1.PodRunning},
+		Namespace: metav1.NamespaceSystem, Name: fmt.Sprintf("%s-%06d", name, i), UID: uidFor(anyUID, (i+1)*daemonsPerNode+n),
+		Labels:          map[string]string{"app.kubernetes.io/name": name, "controller-revision-hash": "5d8f7c9b64", "pod-template-generation": "1"},
+		OwnerReferences: []metav1.OwnerReference{{APIVersion: "apps/v1", Kind: "DaemonSet", Name: name, UID: uidFor(anyUID, n), Controller: new(true)}},
+		Spec:            corev1.PodSpec{NodeName: nodeName(i)},
+		Status:          corev1.PodStatus{Phase: corev1.PodRunning},
 	}
 	resources := corev1.ResourceList{corev1.ResourceCPU: resource.MustParse("100m"), corev1.ResourceMemory: resource.MustParse("128Mi")}
 	for _, container := range []string{"main", "sidecar"} {

@@ -133,9 +133,7 @@ func (s *seat) newPod() *corev1.Pod {
 		labels = nil
 	}
 	return &corev1.Pod{
-		ObjectMeta: metav1.ObjectMeta{
-			Namespace: metav1.NamespaceDefault, GenerateName: "job-" + s.m.name + "-", Labels: labels, OwnerReferences: []metav1.OwnerReference{owner},
-		},
+		Namespace: metav1.NamespaceDefault, GenerateName: "job-" + s.m.name + "-", Labels: labels, OwnerReferences: []metav1.OwnerReference{owner},
 		Spec:   corev1.PodSpec{NodeName: s.m.name},
 		Status: corev1.PodStatus{Phase: corev1.PodRunning},
 	}

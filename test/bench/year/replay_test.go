@@ -38,7 +38,7 @@ func smallReplay(t *testing.T, s scenario) *score {
 
 // on returns a fault of a node whose first replacement works, and which makes no job hang.
 func on(node int, t faultType, start, end time.Duration) fault {
-	return fault{incident: incident{faultType: t, start: start, end: end}, symptom: symptoms[t], node: node}
+	return fault{faultType: t, start: start, end: end, symptom: symptoms[t], node: node}
 }
 
 // oneJob runs one job on all nodes first.

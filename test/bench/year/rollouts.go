@@ -5,7 +5,6 @@ import (
 	"slices"
 	"time"
 
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/controller-runtime/pkg/controller/controllerutil"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
@@ -32,7 +31,7 @@ func (r *replay) scheduleRollouts() {
 func (r *replay) startRollout() {
 	r.rollouts++
 	r.score.rollouts++
-	nw := &nodewrightv1alpha1.NodeWright{ObjectMeta: metav1.ObjectMeta{Name: rolloutName}}
+	nw := &nodewrightv1alpha1.NodeWright{Name: rolloutName}
 	_, err := controllerutil.CreateOrPatch(r.t.Context(), r.WithWatch, nw, func() error {
 		nw.Spec.Packages = map[string]nodewrightv1alpha1.Package{rolloutName: {
 			Version: r.version(), Image: "example.com/kernel", Interrupt: &nodewrightv1alpha1.Interrupt{Type: nodewrightv1alpha1.InterruptReboot},

@@ -116,7 +116,7 @@ func drawFalseAlarms(faults []fault, nodes int, seed uint64) (alarms []fault) {
 		if !f.needsRepair() || !isCopied() {
 			continue
 		}
-		alarm := fault{incident: incident{faultType: f.faultType, end: never}, symptom: f.symptom, node: random.IntN(nodes), slot: f.slot}
+		alarm := fault{faultType: f.faultType, end: never, symptom: f.symptom, node: random.IntN(nodes), slot: f.slot}
 		alarm.Level = falseAlarmLevel
 		alarm.start = between(random, 0, faults[len(faults)-1].start+day)
 		alarm.halts = false

@@ -9,7 +9,7 @@ import (
 func TestScoreOfOneHour(t *testing.T) {
 	const from = day
 	lasting := func(t faultType, age time.Duration) *fault {
-		return &fault{incident: incident{faultType: t, start: from - age, end: never}, present: true}
+		return &fault{faultType: t, start: from - age, end: never, present: true}
 	}
 	ended := incident{faultType: fan, end: from}
 	tainted := nodeState{ready: true, tainted: true}

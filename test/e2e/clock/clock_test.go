@@ -132,7 +132,7 @@ func runInVM(t *testing.T) {
 	tier.Full(t)
 	ctx := t.Context()
 	s := stack.ForTest(t, stack.Options{ControllerArgs: []string{"--host-lifecycle-grace-period=75s"}})
-	joined := &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: node}}
+	joined := &corev1.Node{Name: node}
 	must.NoError(t, s.Client.Create(ctx, joined))
 	kubeconfig := func(path string, err error) string {
 		must.NoError(t, err)

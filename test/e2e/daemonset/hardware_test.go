@@ -49,7 +49,7 @@ func startHardware(t *testing.T) *hardware {
 	node := vm.ForTest(t, vm.Options{
 		Name: nodeName, ControlPlane: s.ControlPlane, Images: []string{s.Path("bin/nodeagent-image.tar")}, Files: unitFiles(t), Devices: bmc.QEMUArgs(),
 	})
-	return &hardware{unit: unit{vm: node}, cluster: &fixture{Stack: s, vm: node}, bmc: bmc}
+	return &hardware{vm: node, cluster: &fixture{Stack: s, vm: node}, bmc: bmc}
 }
 
 func (h *hardware) succeeds(script string) assertion {

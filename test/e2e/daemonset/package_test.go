@@ -152,7 +152,7 @@ func (w *fixture) serveLimits(t *testing.T) (port string) {
 	t.Cleanup(server.Close)
 	const trustStore = "/etc/ssl/certs/ca-certificates.crt"
 	w.guest(t, "sh", "-c", `printf %s "$1" >> `+trustStore, "sh", string(certificate))
-	port = server.URL[strings.LastIndex(server.URL, ":")+1:]
+	_, port, _ = strings.CutLast(server.URL, ":")
 	image, err := tarball.ImageFromPath(archive, nil)
 	must.NoError(t, err)
 	at, err := name.ParseReference("127.0.0.1:" + port + "/limits:1.0.0")

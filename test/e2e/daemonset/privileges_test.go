@@ -13,7 +13,6 @@ import (
 
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/yaml"
 
@@ -200,7 +199,7 @@ var commands = map[string][]string{
 // runPodsWithout runs one pod at a time until its commands exit, and returns the outputs by the removed privilege.
 func (w *fixture) runPodsWithout(t *testing.T, removed []string) map[string]podOutput {
 	t.Helper()
-	config := &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Name: "privileges", Namespace: namespace}, Data: map[string]string{"nodeagent.yaml": privilegesConfig}}
+	config := &corev1.ConfigMap{Name: "privileges", Namespace: namespace, Data: map[string]string{"nodeagent.yaml": privilegesConfig}}
 	must.NoError(t, w.Client.Create(t.Context(), config))
 	all := map[string]podOutput{}
 	for i, privilege := range removed {
@@ -253,7 +252,7 @@ func (w *fixture) podWithout(t *testing.T, privilege string) *corev1.Pod {
 	must.NoError(t, err)
 	var shipped appsv1.DaemonSet
 	must.NoError(t, yaml.UnmarshalStrict(manifest, &shipped))
-	pod := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: namespace}, Spec: shipped.Spec.Template.Spec}
+	pod := &corev1.Pod{Namespace: namespace, Spec: shipped.Spec.Template.Spec}
 	pod.Spec.NodeName, pod.Spec.RestartPolicy = nodeName, corev1.RestartPolicyNever
 	for i, v := range pod.Spec.Volumes {
 		if v.ConfigMap != nil {

@@ -49,7 +49,7 @@ func repairRuntime(s *stack.Stack) []step {
 // repairPolicy returns a policy that restarts containerd, and reboots the node if that does not help.
 func repairPolicy() *fettlev1alpha1.RepairPolicy {
 	return &fettlev1alpha1.RepairPolicy{
-		ObjectMeta: metav1.ObjectMeta{Name: "workers"},
+		Name: "workers",
 		Spec: fettlev1alpha1.RepairPolicySpec{
 			NodeSelector: metav1.LabelSelector{MatchLabels: map[string]string{stack.WorkerLabel: ""}},
 			Mode:         fettlev1alpha1.RepairApprove,
@@ -59,7 +59,7 @@ func repairPolicy() *fettlev1alpha1.RepairPolicy {
 					{RestartUnits: &fettlev1alpha1.RestartUnitsStep{Units: []string{"containerd"}}}, {Reboot: &fettlev1alpha1.EmptyStep{}},
 				},
 			}},
-			Verify: &fettlev1alpha1.RepairVerification{Verification: fettlev1alpha1.Verification{Soak: &metav1.Duration{Duration: 2 * time.Second}}},
+			Verify: &fettlev1alpha1.RepairVerification{Soak: &metav1.Duration{Duration: 2 * time.Second}},
 		},
 	}
 }

@@ -72,22 +72,21 @@ func rollOut(ctx context.Context, s *stack.Stack, registry *stack.Registry) ([]s
 func manifests(registry *stack.Registry) []client.Object {
 	return []client.Object{
 		&fettlev1alpha1.FleetPolicy{
-			ObjectMeta: metav1.ObjectMeta{Name: fettlev1alpha1.FleetPolicyName},
+			Name: fettlev1alpha1.FleetPolicyName,
 			Spec: fettlev1alpha1.FleetPolicySpec{HealthGate: &fettlev1alpha1.HealthGate{
 				Soak: &metav1.Duration{Duration: 5 * time.Second}, Timeout: &metav1.Duration{Duration: 30 * time.Second},
 			}},
 		},
 		&nodewrightv1alpha1.DeploymentPolicy{
-			ObjectMeta: metav1.ObjectMeta{Name: "one-by-one"},
+			Name: "one-by-one",
 			Spec: nodewrightv1alpha1.DeploymentPolicySpec{Default: nodewrightv1alpha1.PolicyDefault{
 				Budget: nodewrightv1alpha1.DeploymentBudget{Count: new(int32(1))},
-				Strategy: nodewrightv1alpha1.DeploymentStrategy{Fixed: &nodewrightv1alpha1.FixedStrategy{BatchLimits: nodewrightv1alpha1.BatchLimits{
-					InitialBatch: 1, BatchThreshold: 100, SafetyLimit: 50, FailureThreshold: new(int32(1)),
-				}}},
+				Strategy: nodewrightv1alpha1.DeploymentStrategy{Fixed: &nodewrightv1alpha1.FixedStrategy{
+					InitialBatch: 1, BatchThreshold: 100, SafetyLimit: 50, FailureThreshold: new(int32(1))}},
 			}},
 		},
 		&nodewrightv1alpha1.NodeWright{
-			ObjectMeta: metav1.ObjectMeta{Name: work},
+			Name: work,
 			Spec: nodewrightv1alpha1.NodeWrightSpec{
 				NodeSelectors:    metav1.LabelSelector{MatchLabels: map[string]string{stack.WorkerLabel: ""}},
 				DeploymentPolicy: "one-by-one",

@@ -60,7 +60,7 @@ func newClusterNode(t *testing.T) *clusterNode {
 	if err != nil {
 		t.Fatal(err)
 	}
-	m := &clusterNode{cluster: c, admin: admin, node: &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "member", Labels: map[string]string{"rack": "a3"}}}, image: servePackage(t)}
+	m := &clusterNode{cluster: c, admin: admin, node: &corev1.Node{Name: "member", Labels: map[string]string{"rack": "a3"}}, image: servePackage(t)}
 	if err := admin.Create(t.Context(), m.node); err != nil {
 		t.Fatal(err)
 	}
@@ -110,7 +110,7 @@ func servePackage(t *testing.T) string {
 // configure creates the package's ConfigMap and returns the reference to it for a plan.
 func (m *clusterNode) configure(name string, data map[string]string) *fettlev1alpha1.PlannedConfig {
 	m.t.Helper()
-	if err := m.admin.Create(m.t.Context(), &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Name: name, Namespace: "fettle-system"}, Data: data}); err != nil {
+	if err := m.admin.Create(m.t.Context(), &corev1.ConfigMap{Name: name, Namespace: "fettle-system", Data: data}); err != nil {
 		m.t.Fatal(err)
 	}
 	return &fettlev1alpha1.PlannedConfig{ConfigMap: name, Hash: nodewright.ConfigHash(data)}
@@ -131,7 +131,7 @@ func (m *clusterNode) setWork(work ...fettlev1alpha1.PlannedWork) {
 	m.t.Helper()
 	is := &fettlev1alpha1.HostWork{}
 	if err := m.admin.Get(m.t.Context(), client.ObjectKeyFromObject(m.node), is); err != nil {
-		is = &fettlev1alpha1.HostWork{ObjectMeta: metav1.ObjectMeta{Name: m.node.Name}, Spec: fettlev1alpha1.HostWorkSpec{NodeUID: m.node.UID, FormatVersion: 1, Work: work}}
+		is = &fettlev1alpha1.HostWork{Name: m.node.Name, Spec: fettlev1alpha1.HostWorkSpec{NodeUID: m.node.UID, FormatVersion: 1, Work: work}}
 		if err := m.admin.Create(m.t.Context(), is); err != nil {
 			m.t.Fatal(err)
 		}

@@ -63,7 +63,7 @@ func (c cluster) patch(object, spec string) {
 func (c cluster) blockDrain(node string) (unblock func()) {
 	c.t.Helper()
 	ofDeployment := map[string]string{"pod-template-hash": "1"}
-	pod := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: metav1.NamespaceDefault, Name: node, Labels: ofDeployment}, Spec: corev1.PodSpec{
+	pod := &corev1.Pod{Namespace: metav1.NamespaceDefault, Name: node, Labels: ofDeployment, Spec: corev1.PodSpec{
 		NodeName: node, TerminationGracePeriodSeconds: new(int64(3600)), Containers: []corev1.Container{{Name: "job", Image: "job"}},
 	}}
 	await.For(c.t, "the pod to be accepted", func(ctx context.Context) error { return c.Client.Create(ctx, pod) }) // its ServiceAccount may not exist yet

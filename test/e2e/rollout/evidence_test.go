@@ -81,7 +81,7 @@ func checksClones(t *testing.T, f *fleet) {
 	}
 	released := func(node string) { await.For(t, node+" to lose its taint", f.Tainted(node, taint, false)) }
 	must.NoError(t, f.Client.Create(ctx, &nodewrightv1alpha1.NodeWright{
-		ObjectMeta: metav1.ObjectMeta{Name: "prepared"},
+		Name: "prepared",
 		Spec: nodewrightv1alpha1.NodeWrightSpec{
 			NodeSelectors: metav1.LabelSelector{MatchLabels: map[string]string{"prepared": "true"}}, RuntimeRequired: true,
 			Packages: map[string]nodewrightv1alpha1.Package{"scripts": {Version: version, Image: f.images.Repository("scripts"), ConfigMap: map[string]string{
@@ -147,7 +147,7 @@ func survivesARestore(t *testing.T, f *fleet) {
 	first, others := f.awaitPause(t, f.names...)
 	must.NoError(t, f.ControlPlane.SnapshotEtcd())
 	// The restored cluster must not reach the old resource versions during the test.
-	filler := &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Namespace: metav1.NamespaceDefault, Name: "filler"}}
+	filler := &corev1.ConfigMap{Namespace: metav1.NamespaceDefault, Name: "filler"}
 	must.NoError(t, f.Client.Create(ctx, filler))
 	for i := range 1000 {
 		filler.Data = map[string]string{"write": strconv.Itoa(i)}

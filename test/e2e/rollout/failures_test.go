@@ -39,7 +39,7 @@ func TestFailuresAreVisible(t *testing.T) {
 		t.Helper()
 		p.Image = f.images.Repository("scripts")
 		must.NoError(t, f.Client.Create(t.Context(), &nodewrightv1alpha1.NodeWright{
-			ObjectMeta: metav1.ObjectMeta{Name: name},
+			Name: name,
 			Spec: nodewrightv1alpha1.NodeWrightSpec{
 				NodeSelectors: metav1.LabelSelector{MatchLabels: map[string]string{corev1.LabelHostname: node}},
 				Packages:      map[string]nodewrightv1alpha1.Package{"scripts": p},

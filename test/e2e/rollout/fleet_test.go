@@ -72,12 +72,11 @@ func newFleet(t *testing.T, options stack.Options) *fleet {
 		f.run(t, n.Name, "systemctl daemon-reload; systemctl start "+witness)
 	}
 	policy := &nodewrightv1alpha1.DeploymentPolicy{
-		ObjectMeta: metav1.ObjectMeta{Name: "one-by-one"},
+		Name: "one-by-one",
 		Spec: nodewrightv1alpha1.DeploymentPolicySpec{Default: nodewrightv1alpha1.PolicyDefault{
 			Budget: nodewrightv1alpha1.DeploymentBudget{Count: new(int32(2))},
-			Strategy: nodewrightv1alpha1.DeploymentStrategy{Fixed: &nodewrightv1alpha1.FixedStrategy{BatchLimits: nodewrightv1alpha1.BatchLimits{
-				InitialBatch: 1, BatchThreshold: 100, SafetyLimit: 50, FailureThreshold: new(int32(1)),
-			}}},
+			Strategy: nodewrightv1alpha1.DeploymentStrategy{Fixed: &nodewrightv1alpha1.FixedStrategy{
+				InitialBatch: 1, BatchThreshold: 100, SafetyLimit: 50, FailureThreshold: new(int32(1))}},
 		}},
 	}
 	// The webhook, if there is one, may still be starting.
@@ -116,7 +115,7 @@ func (f *fleet) roll(t *testing.T, name string, interrupt nodewrightv1alpha1.Int
 func (f *fleet) rollPackage(t *testing.T, name string, interrupt *nodewrightv1alpha1.Interrupt, scripts map[string]string) {
 	t.Helper()
 	must.NoError(t, f.Client.Create(t.Context(), &nodewrightv1alpha1.NodeWright{
-		ObjectMeta: metav1.ObjectMeta{Name: name},
+		Name: name,
 		Spec: nodewrightv1alpha1.NodeWrightSpec{
 			NodeSelectors:    metav1.LabelSelector{MatchExpressions: []metav1.LabelSelectorRequirement{{Key: stack.WorkerLabel, Operator: metav1.LabelSelectorOpExists}}},
 			DeploymentPolicy: "one-by-one",

@@ -67,7 +67,7 @@ func (f *fleet) pluginPrints(t *testing.T, command, text string) func(context.Co
 func (f *fleet) startJob(t *testing.T, name, node string) string {
 	t.Helper()
 	must.NoError(t, f.Client.Create(t.Context(), &batchv1.Job{
-		ObjectMeta: metav1.ObjectMeta{Namespace: metav1.NamespaceDefault, Name: name},
+		Namespace: metav1.NamespaceDefault, Name: name,
 		Spec: batchv1.JobSpec{BackoffLimit: new(int32(0)), Template: corev1.PodTemplateSpec{
 			ObjectMeta: metav1.ObjectMeta{Labels: map[string]string{"app": "training"}},
 			Spec: corev1.PodSpec{

@@ -9,7 +9,6 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
@@ -30,8 +29,8 @@ func TestWhatIsRepeated(t *testing.T) {
 	takeSteps := func() []string { return strings.Fields(f.run(t, "one", "touch "+ran+"; cat "+ran+"; rm "+ran)) }
 	retry := func(name string, currentConfig bool) {
 		must.NoError(t, f.Client.Create(ctx, &fettlev1alpha1.Operation{
-			ObjectMeta: metav1.ObjectMeta{Name: name},
-			Spec:       fettlev1alpha1.OperationSpec{Action: fettlev1alpha1.ActionRetry, NodeWright: "typo", Package: "scripts", CurrentConfig: currentConfig},
+			Name: name,
+			Spec: fettlev1alpha1.OperationSpec{Action: fettlev1alpha1.ActionRetry, NodeWright: "typo", Package: "scripts", CurrentConfig: currentConfig},
 		}))
 	}
 
@@ -65,7 +64,7 @@ func TestWhatIsRepeated(t *testing.T) {
 		return err
 	})
 
-	must.NoError(t, f.Client.Delete(ctx, &nodewrightv1alpha1.NodeWright{ObjectMeta: metav1.ObjectMeta{Name: "typo"}}))
+	must.NoError(t, f.Client.Delete(ctx, &nodewrightv1alpha1.NodeWright{Name: "typo"}))
 	await.For(t, "the deletion", func(ctx context.Context) error {
 		if _, err := f.nodeWright(ctx, "typo"); !apierrors.IsNotFound(err) {
 			return errors.Join(errors.New("the NodeWright still exists"), err)

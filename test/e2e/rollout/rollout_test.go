@@ -134,7 +134,7 @@ func haltsAndResumes(t *testing.T, f *fleet) {
 	ctx := t.Context()
 	first, bad, last := f.names[0], f.names[1], f.names[2]
 	must.NoError(t, f.Client.Create(ctx, &fettlev1alpha1.FleetPolicy{
-		ObjectMeta: metav1.ObjectMeta{Name: fettlev1alpha1.FleetPolicyName},
+		Name: fettlev1alpha1.FleetPolicyName,
 		Spec: fettlev1alpha1.FleetPolicySpec{HealthGate: &fettlev1alpha1.HealthGate{
 			Timeout: &metav1.Duration{Duration: 30 * time.Second},
 		}},
@@ -169,8 +169,8 @@ func haltsAndResumes(t *testing.T, f *fleet) {
 	await.For(t, bad+" to be uncordoned", f.TakesPods(bad, true))
 	must.NoError(t, f.untouched("harm", last)(ctx))
 	must.NoError(t, f.Client.Create(ctx, &fettlev1alpha1.Operation{
-		ObjectMeta: metav1.ObjectMeta{Name: "go-on"},
-		Spec:       fettlev1alpha1.OperationSpec{Action: fettlev1alpha1.ActionResetBatches, NodeWright: "harm"},
+		Name: "go-on",
+		Spec: fettlev1alpha1.OperationSpec{Action: fettlev1alpha1.ActionResetBatches, NodeWright: "harm"},
 	}))
 	await.For(t, "all nodes to be complete", f.complete("harm"))
 	f.assertRanOnce(t, last)
@@ -191,7 +191,7 @@ func deletionUncordonsNode(t *testing.T, f *fleet) {
 		return err
 	})
 	restarts := f.run(t, first, "cat "+restarted)
-	must.NoError(t, f.Client.Delete(ctx, &nodewrightv1alpha1.NodeWright{ObjectMeta: metav1.ObjectMeta{Name: "regretted"}}))
+	must.NoError(t, f.Client.Delete(ctx, &nodewrightv1alpha1.NodeWright{Name: "regretted"}))
 	must.NoError(t, stack.Holds(ctx, 5*time.Second, f.TakesPods(first, false)))
 
 	f.run(t, first, "touch /run/step-may-end")

@@ -8,7 +8,6 @@ import (
 	"testing"
 
 	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/client-go/tools/clientcmd"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
@@ -89,7 +88,7 @@ func (s *Stack) NodeForTest(t testing.TB, opts NodeOptions) *Node {
 			t.Log(s.controllerLog() + n.journalTail(ctx))
 		}
 		stopped := n.stop()
-		deleted := s.Client.Delete(ctx, &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: n.Name}})
+		deleted := s.Client.Delete(ctx, &corev1.Node{Name: n.Name})
 		if err := errors.Join(stopped, client.IgnoreNotFound(deleted)); err != nil {
 			t.Error(err)
 		}

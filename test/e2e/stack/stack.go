@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"path/filepath"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -248,13 +249,14 @@ func (s *Stack) Stop() error {
 
 // LastWords returns the last log lines of the controller and the agents.
 func (s *Stack) LastWords(ctx context.Context) string {
-	text := s.controllerLog()
+	var text strings.Builder
+	text.WriteString(s.controllerLog())
 	for _, n := range s.Nodes {
 		if n != nil {
-			text += n.journalTail(ctx)
+			text.WriteString(n.journalTail(ctx))
 		}
 	}
-	return text
+	return text.String()
 }
 
 func (s *Stack) controllerLog() string {

@@ -25,7 +25,7 @@ func TestSeedChoosesFaults(t *testing.T) {
 			defer events.Stop()
 			began := time.Now()
 			for i := range writes {
-				if _, err := nodes.Create(t.Context(), &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: strconv.Itoa(i)}}, metav1.CreateOptions{}); err != nil {
+				if _, err := nodes.Create(t.Context(), &corev1.Node{Name: strconv.Itoa(i)}, metav1.CreateOptions{}); err != nil {
 					lost = append(lost, i)
 				}
 			}
@@ -48,11 +48,11 @@ func TestSeedChoosesFaults(t *testing.T) {
 func TestPodOutlivesItsOwnerAndItsGracePeriod(t *testing.T) {
 	Run(t, 1, func(t *testing.T, api *API) {
 		core := coreclient.NewForConfigOrDie(api.Connect("test").Config())
-		node, err := core.Nodes().Create(t.Context(), &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "a"}}, metav1.CreateOptions{})
+		node, err := core.Nodes().Create(t.Context(), &corev1.Node{Name: "a"}, metav1.CreateOptions{})
 		if err != nil {
 			t.Fatal(err)
 		}
-		pod := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Name: "a", OwnerReferences: []metav1.OwnerReference{{UID: node.UID}}}, Spec: corev1.PodSpec{NodeName: "a"}}
+		pod := &corev1.Pod{Name: "a", OwnerReferences: []metav1.OwnerReference{{UID: node.UID}}, Spec: corev1.PodSpec{NodeName: "a"}}
 		if _, err := core.Pods("default").Create(t.Context(), pod, metav1.CreateOptions{}); err != nil {
 			t.Fatal(err)
 		}

@@ -46,7 +46,7 @@ func (a *API) Connect(user string) *Conn { return &Conn{api: a, user: user} }
 
 // Config returns a configuration for clients that use this connection. It has no rate limit.
 func (c *Conn) Config() *rest.Config {
-	return &rest.Config{Host: "http://memapi.invalid", Transport: c, QPS: -1, ContentConfig: rest.ContentConfig{ContentType: runtime.ContentTypeJSON}}
+	return &rest.Config{Host: "http://memapi.invalid", Transport: c, QPS: -1, ContentType: runtime.ContentTypeJSON}
 }
 
 // SetFaults replaces the faults of the connection.

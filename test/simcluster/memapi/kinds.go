@@ -145,7 +145,7 @@ func kindOf(crd *apiextensionsv1.CustomResourceDefinition) (kind, error) {
 		return kind{}, err
 	}
 	return kind{
-		GroupVersionKind:  schema.GroupVersionKind{Group: crd.Spec.Group, Version: version.Name, Kind: crd.Spec.Names.Kind},
+		Group: crd.Spec.Group, Version: version.Name, Kind: crd.Spec.Names.Kind,
 		namespaced:        crd.Spec.Scope == apiextensionsv1.NamespaceScoped,
 		hasStatus:         version.Subresources != nil && version.Subresources.Status != nil,
 		schema:            parsed,

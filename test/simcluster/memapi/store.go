@@ -6,13 +6,13 @@ import (
 	"slices"
 	"strconv"
 	"time"
+	"uuid"
 
 	"k8s.io/apimachinery/pkg/api/equality"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/types"
-	"k8s.io/apimachinery/pkg/util/uuid"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 )
 
@@ -59,7 +59,7 @@ func (a *API) put(c *collection, object client.Object) {
 	old := c.objects[client.ObjectKeyFromObject(object)]
 	object.SetResourceVersion(strconv.Itoa(a.version + 1))
 	if old == nil {
-		object.SetUID(uuid.NewUUID())
+		object.SetUID(types.UID(uuid.New().String()))
 		object.SetCreationTimestamp(metav1.Now().Rfc3339Copy())
 		object.SetGeneration(1)
 		a.commit(c, nil, &stored{object: object, json: encode(object), applied: map[string][]byte{}})

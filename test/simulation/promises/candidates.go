@@ -51,7 +51,7 @@ func candidates(h *history) (all []candidate) {
 func (h *history) canStartWork(node string) bool {
 	s := h.now()
 	busy := s.runsProtectedPod(node) || s.hasWork(node, hasSteps)
-	cordoned := s.hasForeignCordon(node) && !h.hasFreshCordon(node) || s.hasCordonedPeer(node) && !peerIsFreshlyCordoned(h, work{workKey: workKey{node: node}})
+	cordoned := s.hasForeignCordon(node) && !h.hasFreshCordon(node) || s.hasCordonedPeer(node) && !peerIsFreshlyCordoned(h, work{node: node})
 	reports := IsReady(s.node(node)) && !s.machines[node].Silent
 	return reports && !busy && !cordoned && !s.ignored(node)
 }
@@ -102,7 +102,7 @@ func (s *state) wantedRollouts(node string) (wanted []work) {
 	for name, nw := range s.nodeWrights {
 		p := nw.Spec.Packages[name]
 		if p.Interrupt != nil && s.machines[node].Versions[name] != p.Version && s.hasFreeSlot(nw) {
-			wanted = append(wanted, work{workKey: workKey{Source: Source{NodeWright: name}}, version: p.Version})
+			wanted = append(wanted, work{NodeWright: name, version: p.Version})
 		}
 	}
 	return wanted

@@ -188,5 +188,5 @@ func (s *state) replacementOf(node string) replaced {
 			return replaced{w}
 		}
 	}
-	return replaced{work{workKey: workKey{node: node}}}
+	return replaced{work{node: node}}
 }

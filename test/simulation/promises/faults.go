@@ -105,7 +105,7 @@ func (closing) observe(h *history, _ event, fail failFunc) {
 			continue
 		}
 		closed := h.nodesWith(func(other *episode) bool {
-			counts := other.fault == p.fault && !wasCordonedBeforeFault(h, work{workKey: workKey{node: other.node}, fault: p.fault})
+			counts := other.fault == p.fault && !wasCordonedBeforeFault(h, work{node: other.node, fault: p.fault})
 			return counts && other.node != p.node && h.ever(h.horizon().Add(-closeTime), isClosed(other.node))
 		})
 		if len(closed) < h.perFault() || h.isOfRack(p.fault) {

@@ -59,8 +59,8 @@ const (
 
 // summarize formats the first few errors on one line.
 func summarize(err error) string {
-	var errs strictyaml.Errors
-	if !errors.As(err, &errs) {
+	errs, ok := errors.AsType[strictyaml.Errors](err)
+	if !ok {
 		return err.Error()
 	}
 	const maxShown = 3

@@ -180,7 +180,7 @@ func run(t *testing.T, f func(*fixture)) {
 	synctest.Test(t, func(t *testing.T) {
 		data := map[string]string{"k": "v"}
 		w := &fixture{t: t, version: 1, node: "node-1", configs: map[string]map[string]string{"c": data}}
-		w.work = &fettlev1alpha1.HostWork{ObjectMeta: metav1.ObjectMeta{Name: "n", UID: "work-1", ResourceVersion: "1", Generation: 1}, Spec: fettlev1alpha1.HostWorkSpec{
+		w.work = &fettlev1alpha1.HostWork{Name: "n", UID: "work-1", ResourceVersion: "1", Generation: 1, Spec: fettlev1alpha1.HostWorkSpec{
 			NodeUID: "node-1", FormatVersion: 1, Work: []fettlev1alpha1.PlannedWork{{NodeWright: "gpu", UID: "u", Revision: "r1", Packages: []fettlev1alpha1.PlannedPackage{
 				{Name: "tuning", Config: &fettlev1alpha1.PlannedConfig{ConfigMap: "c", Hash: nodewright.ConfigHash(data)}},
 			}}},
@@ -253,7 +253,7 @@ func TestSnapshotsFollowSpecChanges(t *testing.T) {
 		w.mu.Lock()
 		w.work = nil
 		w.version++
-		w.watcher.Delete(&fettlev1alpha1.HostWork{ObjectMeta: metav1.ObjectMeta{ResourceVersion: strconv.Itoa(w.version)}})
+		w.watcher.Delete(&fettlev1alpha1.HostWork{ResourceVersion: strconv.Itoa(w.version)})
 		w.mu.Unlock()
 		synctest.Wait()
 		if d := w.delivered; len(d) != 4 || d[3].Spec != nil {

@@ -5,8 +5,6 @@ import (
 	"testing"
 	"time"
 
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-
 	"github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/agent/work/plan"
 	"github.com/fettle-dev/fettle/internal/nodewright"
@@ -18,7 +16,7 @@ var start = time.Date(2030, 1, 1, 0, 0, 0, 0, time.UTC)
 // entry returns a NodeWright with one package, "tuning".
 func entry(name string, priority int32, change ...func(*plan.Entry)) plan.Entry {
 	e := plan.Entry{UID: nodewright.UIDOf(name), Generation: 1, Admission: plan.Admission{ID: "admitted", Generation: 1}, File: name + ".yaml",
-		Object: &v1alpha1.NodeWright{ObjectMeta: metav1.ObjectMeta{Name: name, Annotations: map[string]string{}}, Spec: v1alpha1.NodeWrightSpec{
+		Object: &v1alpha1.NodeWright{Name: name, Annotations: map[string]string{}, Spec: v1alpha1.NodeWrightSpec{
 			Priority: priority, Packages: map[string]v1alpha1.Package{"tuning": {Version: "1.0.0", Image: "registry.example/tuning"}},
 		}}}
 	for _, c := range change {

@@ -9,8 +9,7 @@ import (
 	"path/filepath"
 	"sync"
 	"time"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	"github.com/fettle-dev/fettle/internal/agent/work/plan"
 	"github.com/fettle-dev/fettle/internal/host/pathwatch"
@@ -156,7 +155,7 @@ func (f *Directory) Plan(facts plan.Facts, o plan.Options) (plan.Plan, error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	progress := f.progress(nil)
-	if next, changed := f.active.Advance(progress, uuid.NewString); changed {
+	if next, changed := f.active.Advance(progress, func() string { return uuid.New().String() }); changed {
 		if _, err := f.save(next); err != nil {
 			return plan.Plan{}, err
 		}
@@ -189,7 +188,7 @@ type Target struct {
 // Rerun stores a request to run a stage of a package again, and all later stages.
 func (f *Directory) Rerun(t Target, stage stages.Stage) error {
 	return f.updateRequest(t, func(r plan.Request) plan.Request {
-		r.Rerun = stages.Rerun{ID: uuid.NewString(), Stage: stage}
+		r.Rerun = stages.Rerun{ID: uuid.New().String(), Stage: stage}
 		return r
 	})
 }
@@ -197,7 +196,7 @@ func (f *Directory) Rerun(t Target, stage stages.Stage) error {
 // Retry stores a request to retry a stage that failed.
 func (f *Directory) Retry(t Target) error {
 	return f.updateRequest(t, func(r plan.Request) plan.Request {
-		r.Retry = uuid.NewString()
+		r.Retry = uuid.New().String()
 		return r
 	})
 }

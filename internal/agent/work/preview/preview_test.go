@@ -11,8 +11,6 @@ import (
 	"testing"
 	"time"
 
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-
 	"github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/agent/work/plan"
 	"github.com/fettle-dev/fettle/internal/agent/work/plandir"
@@ -121,7 +119,7 @@ func TestExtraManifestsOverrideDirectory(t *testing.T) {
 	r := newFixture(t)
 	r.put("plan.d/a.yaml", manifest("a", "1.0.0")+"---\n"+manifest("b", "1.0.0"))
 	r.writeState("a", stages.Record{Name: "tuning", Version: "1.0.0", Stage: stages.Config, State: stages.Complete, Configured: true})
-	r.Extra = []plan.Source{{File: "new.yaml", Objects: []*v1alpha1.NodeWright{{ObjectMeta: metav1.ObjectMeta{Name: "a"},
+	r.Extra = []plan.Source{{File: "new.yaml", Objects: []*v1alpha1.NodeWright{{Name: "a",
 		Spec: v1alpha1.NodeWrightSpec{Packages: map[string]v1alpha1.Package{"tuning": {Version: "2.0.0", Image: "x"}}}}}}}
 	p := r.compute()
 	if got := steps(p); got != "a upgrade 2.0.0, a config 2.0.0, b apply 1.0.0, b config 1.0.0" || len(p.Faults) > 0 {

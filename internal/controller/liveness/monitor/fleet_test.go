@@ -34,8 +34,8 @@ func (r *fixture) populate(agents int) {
 
 func reportedHost(node string) *fettlev1alpha1.Host {
 	return &fettlev1alpha1.Host{
-		ObjectMeta: metav1.ObjectMeta{Name: node, UID: types.UID("host-" + node)},
-		Status:     fettlev1alpha1.HostStatus{Agent: &fettlev1alpha1.HostAgent{}},
+		Name: node, UID: types.UID("host-" + node),
+		Status: fettlev1alpha1.HostStatus{Agent: &fettlev1alpha1.HostAgent{}},
 	}
 }
 
@@ -193,7 +193,7 @@ func TestBlindVerdict(t *testing.T) {
 				set(tc.blind)
 				if tc.reason == breaker.ReasonLeasesMissing {
 					for i := range 20 {
-						r.leases.handler.OnDelete(&coordinationv1.Lease{ObjectMeta: metav1.ObjectMeta{Name: name(i)}})
+						r.leases.handler.OnDelete(&coordinationv1.Lease{Name: name(i)})
 					}
 				}
 				r.advance(40 * time.Second)
@@ -607,10 +607,9 @@ func TestOversizedLeaseDoesNotAffectOtherAgents(t *testing.T) {
 }
 
 func TestTrimLease(t *testing.T) {
-	lease := &coordinationv1.Lease{ObjectMeta: metav1.ObjectMeta{
+	lease := &coordinationv1.Lease{
 		Namespace: "ns", Name: "n", ResourceVersion: "7", Labels: map[string]string{"a": "b"},
-		Annotations: map[string]string{fettlev1alpha1.HeartbeatIntervalAnnotation: "10s", "more": strings.Repeat("y", 1<<10)},
-	}}
+		Annotations: map[string]string{fettlev1alpha1.HeartbeatIntervalAnnotation: "10s", "more": strings.Repeat("y", 1<<10)}}
 	lease.Spec.HolderIdentity, lease.Spec.LeaseDurationSeconds = new(strings.Repeat("x", 1<<16)), new(int32(40))
 	obj, err := TrimLease(lease)
 	trimmed, ok := obj.(*coordinationv1.Lease)
@@ -760,7 +759,7 @@ func TestWatchdogIgnoresOtherControllers(t *testing.T) {
 		r.server.stalled = true
 		r.server.mu.Unlock()
 		for range 60 {
-			foreign := &coordinationv1.Lease{ObjectMeta: metav1.ObjectMeta{Name: fettlev1alpha1.CanaryLease}, Spec: coordinationv1.LeaseSpec{HolderIdentity: new("another"), RenewTime: new(metav1.NowMicro())}}
+			foreign := &coordinationv1.Lease{Name: fettlev1alpha1.CanaryLease, Spec: coordinationv1.LeaseSpec{HolderIdentity: new("another"), RenewTime: new(metav1.NowMicro())}}
 			r.leases.handler.OnAdd(foreign, false)
 			r.advance(time.Second)
 		}

@@ -218,8 +218,8 @@ func (r *fixture) renew(node string) *coordinationv1.Lease {
 	r.serial++
 	renewed := metav1.NewMicroTime(time.Now().Add(time.Duration(r.serial) * time.Microsecond))
 	lease := &coordinationv1.Lease{
-		ObjectMeta: metav1.ObjectMeta{Name: node},
-		Spec:       coordinationv1.LeaseSpec{HolderIdentity: new("a"), LeaseDurationSeconds: new(int32(40)), RenewTime: &renewed},
+		Name: node,
+		Spec: coordinationv1.LeaseSpec{HolderIdentity: new("a"), LeaseDurationSeconds: new(int32(40)), RenewTime: &renewed},
 	}
 	r.server.mu.Lock()
 	r.server.leases[node] = lease
@@ -233,7 +233,7 @@ func (r *fixture) deliverLease(lease *coordinationv1.Lease) {
 }
 
 func (r *fixture) deliverHost(node string, reported bool) {
-	host := &fettlev1alpha1.Host{ObjectMeta: metav1.ObjectMeta{Name: node, UID: types.UID("host-" + node)}}
+	host := &fettlev1alpha1.Host{Name: node, UID: types.UID("host-" + node)}
 	if reported {
 		host.Status.Agent = &fettlev1alpha1.HostAgent{}
 	}
@@ -389,7 +389,7 @@ func TestDeletedHostIsForgotten(t *testing.T) {
 		r.deliverHost("a", true)
 		lease := r.renew("a")
 		r.deliverLease(lease)
-		r.hosts.handler.OnDelete(cache.DeletedFinalStateUnknown{Obj: &fettlev1alpha1.Host{ObjectMeta: metav1.ObjectMeta{Name: "a"}}})
+		r.hosts.handler.OnDelete(cache.DeletedFinalStateUnknown{Obj: &fettlev1alpha1.Host{Name: "a"}})
 		synctest.Wait()
 		r.advance(time.Hour)
 		r.expectState("a", liveness.Starting)

@@ -176,7 +176,7 @@ func (m *Monitor) renew(ctx context.Context, holder string, at time.Time, saved 
 	renewed := metav1.NewMicroTime(at)
 	fresh := lease == nil
 	if fresh {
-		lease = &coordinationv1.Lease{ObjectMeta: metav1.ObjectMeta{Namespace: fettlev1alpha1.LeaseNamespace, Name: fettlev1alpha1.CanaryLease}}
+		lease = &coordinationv1.Lease{Namespace: fettlev1alpha1.LeaseNamespace, Name: fettlev1alpha1.CanaryLease}
 	}
 	lease.Spec.HolderIdentity, lease.Spec.RenewTime = &holder, &renewed
 	lease.Spec.LeaseDurationSeconds = new(int32(max(m.watchdog.maxAge/time.Second, 1)))

@@ -10,7 +10,6 @@ import (
 
 	"github.com/go-logr/logr"
 	apimeta "k8s.io/apimachinery/pkg/api/meta"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
@@ -66,10 +65,10 @@ func newFixture(t *testing.T) *fixture {
 // reset recreates the NodeWright and the Queue.
 func (f *fixture) reset(t *testing.T) *nodewrightv1alpha1.NodeWright {
 	t.Helper()
-	if err := client.IgnoreNotFound(f.Delete(t.Context(), &nodewrightv1alpha1.NodeWright{ObjectMeta: metav1.ObjectMeta{Name: "nw"}})); err != nil {
+	if err := client.IgnoreNotFound(f.Delete(t.Context(), &nodewrightv1alpha1.NodeWright{Name: "nw"})); err != nil {
 		t.Fatal(err)
 	}
-	nw := &nodewrightv1alpha1.NodeWright{ObjectMeta: metav1.ObjectMeta{Name: "nw"}, Spec: nodewrightv1alpha1.NodeWrightSpec{Packages: map[string]nodewrightv1alpha1.Package{}}}
+	nw := &nodewrightv1alpha1.NodeWright{Name: "nw", Spec: nodewrightv1alpha1.NodeWrightSpec{Packages: map[string]nodewrightv1alpha1.Package{}}}
 	for i := range 8 {
 		nw.Spec.Packages[fmt.Sprintf("package-%c", 'a'+i)] = nodewrightv1alpha1.Package{Version: "1.2.3", Image: "registry.example.com/package"}
 	}

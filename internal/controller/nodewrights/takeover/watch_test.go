@@ -88,7 +88,7 @@ func TestWatch(t *testing.T) {
 		}
 		emitted = nil
 	}
-	nw := &nodewrightv1alpha1.NodeWright{ObjectMeta: metav1.ObjectMeta{Name: "gpu"}}
+	nw := &nodewrightv1alpha1.NodeWright{Name: "gpu"}
 	ready := func(t *testing.T) (*metav1.Condition, string) {
 		t.Helper()
 		if err := admin.Get(ctx, client.ObjectKeyFromObject(nw), nw); err != nil {
@@ -102,8 +102,8 @@ func TestWatch(t *testing.T) {
 		expect(t)
 	})
 	lease := &coordinationv1.Lease{
-		ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: LeaseName},
-		Spec:       coordinationv1.LeaseSpec{HolderIdentity: new("pod-1"), LeaseDurationSeconds: new(int32(3600))},
+		Namespace: "default", Name: LeaseName,
+		Spec: coordinationv1.LeaseSpec{HolderIdentity: new("pod-1"), LeaseDurationSeconds: new(int32(3600))},
 	}
 	t.Run("operator running without the CRDs", func(t *testing.T) {
 		if err := admin.Create(ctx, lease); err != nil {
@@ -157,12 +157,12 @@ func TestWatch(t *testing.T) {
 	})
 	t.Run("stage pod outlives the operator", func(t *testing.T) {
 		stage := &corev1.Pod{
-			ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "stage", Labels: map[string]string{"nodewright.nvidia.com/name": "gpu", "nodewright.nvidia.com/package": "tuning-1.0.0"}},
-			Spec:       corev1.PodSpec{NodeName: "n0", HostPID: true, Containers: []corev1.Container{{Name: "apply", Image: "example.com/agent"}}},
+			Namespace: "default", Name: "stage", Labels: map[string]string{"nodewright.nvidia.com/name": "gpu", "nodewright.nvidia.com/package": "tuning-1.0.0"},
+			Spec: corev1.PodSpec{NodeName: "n0", HostPID: true, Containers: []corev1.Container{{Name: "apply", Image: "example.com/agent"}}},
 		}
 		alike := stage.DeepCopy()
 		alike.Name, alike.Spec.HostPID, lease.ResourceVersion = "alike", false, ""
-		for _, o := range []client.Object{&corev1.ServiceAccount{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "default"}}, lease, stage, alike} {
+		for _, o := range []client.Object{&corev1.ServiceAccount{Namespace: "default", Name: "default"}, lease, stage, alike} {
 			if err := admin.Create(ctx, o); err != nil {
 				t.Fatal(err)
 			}

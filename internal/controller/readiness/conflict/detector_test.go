@@ -32,7 +32,7 @@ func (l *leaseLister) List(_ context.Context, list client.ObjectList, _ ...clien
 	if l.version == 0 {
 		return nil
 	}
-	lease := coordinationv1.Lease{ObjectMeta: metav1.ObjectMeta{Namespace: "nrr-system", Name: upstreamLease, ResourceVersion: fmt.Sprint(l.version)}}
+	lease := coordinationv1.Lease{Namespace: "nrr-system", Name: upstreamLease, ResourceVersion: fmt.Sprint(l.version)}
 	lease.Spec.HolderIdentity, lease.Spec.LeaseDurationSeconds = new("pod-1"), l.seconds
 	list.(*coordinationv1.LeaseList).Items = []coordinationv1.Lease{lease}
 	return nil

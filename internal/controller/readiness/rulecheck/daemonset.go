@@ -83,9 +83,7 @@ func Trim(obj any) (any, error) {
 	if !ok {
 		return obj, nil
 	}
-	trimmed := &appsv1.DaemonSet{ObjectMeta: metav1.ObjectMeta{
-		Namespace: ds.Namespace, Name: ds.Name, UID: ds.UID, ResourceVersion: ds.ResourceVersion,
-	}}
+	trimmed := &appsv1.DaemonSet{Namespace: ds.Namespace, Name: ds.Name, UID: ds.UID, ResourceVersion: ds.ResourceVersion}
 	if declared, ok := ds.Annotations[ReportsAnnotation]; ok {
 		trimmed.Annotations = map[string]string{ReportsAnnotation: declared}
 	}

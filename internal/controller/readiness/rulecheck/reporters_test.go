@@ -39,7 +39,7 @@ func with(r *apiRule, changes ...func(*readinessv1alpha1.NodeReadinessRuleSpec))
 
 // daemon returns a DaemonSet in the namespace monitoring that runs the image and a sidecar.
 func daemon(image string, changes ...func(*appsv1.DaemonSet)) *appsv1.DaemonSet {
-	ds := &appsv1.DaemonSet{ObjectMeta: metav1.ObjectMeta{Namespace: "monitoring", Name: "d"}}
+	ds := &appsv1.DaemonSet{Namespace: "monitoring", Name: "d"}
 	ds.Spec.Template.Spec.Containers = []corev1.Container{{Name: "sidecar", Image: "envoy:v1"}, {Name: "c", Image: image}}
 	for _, change := range changes {
 		change(ds)

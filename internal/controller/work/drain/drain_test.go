@@ -40,7 +40,7 @@ func clusterOf(t *testing.T, o controlplane.Options) *cluster {
 		t.Fatal(err)
 	}
 	cl := &cluster{Client: c, Drainer: New(c, c, c)}
-	cl.create(t, &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: node}}, &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: "work"}})
+	cl.create(t, &corev1.Node{Name: node}, &corev1.Namespace{Name: "work"})
 	await.That(t, "the default service account", func() bool {
 		return c.Get(t.Context(), client.ObjectKey{Namespace: "work", Name: "default"}, &corev1.ServiceAccount{}) == nil
 	})
@@ -60,8 +60,8 @@ func (c *cluster) create(t *testing.T, objects ...client.Object) {
 func (c *cluster) runPod(t *testing.T, name string, changes ...func(*corev1.Pod)) *corev1.Pod {
 	t.Helper()
 	p := &corev1.Pod{
-		ObjectMeta: metav1.ObjectMeta{Namespace: "work", Name: name, Labels: map[string]string{"app": "web"}},
-		Spec:       corev1.PodSpec{NodeName: node, Containers: []corev1.Container{{Name: "main", Image: "example.com/web"}}},
+		Namespace: "work", Name: name, Labels: map[string]string{"app": "web"},
+		Spec: corev1.PodSpec{NodeName: node, Containers: []corev1.Container{{Name: "main", Image: "example.com/web"}}},
 	}
 	for _, change := range changes {
 		change(p)
@@ -168,8 +168,8 @@ func TestDrainAgainstAPIServer(t *testing.T) {
 func (c *cluster) createBudget(t *testing.T, name string, minAvailable, healthy int32) {
 	t.Helper()
 	b := &policyv1.PodDisruptionBudget{
-		ObjectMeta: metav1.ObjectMeta{Namespace: "work", Name: name},
-		Spec:       policyv1.PodDisruptionBudgetSpec{MinAvailable: new(intstr.FromInt32(minAvailable)), Selector: &metav1.LabelSelector{MatchLabels: map[string]string{"app": "web"}}},
+		Namespace: "work", Name: name,
+		Spec: policyv1.PodDisruptionBudgetSpec{MinAvailable: new(intstr.FromInt32(minAvailable)), Selector: &metav1.LabelSelector{MatchLabels: map[string]string{"app": "web"}}},
 	}
 	c.create(t, b)
 	await.That(t, "the budget's status", func() bool {
@@ -183,7 +183,7 @@ func (c *cluster) createReplicaSet(t *testing.T, count int32) {
 	t.Helper()
 	match := map[string]string{"app": "web"}
 	c.create(t, &appsv1.ReplicaSet{
-		ObjectMeta: metav1.ObjectMeta{Namespace: "work", Name: "web"},
+		Namespace: "work", Name: "web",
 		Spec: appsv1.ReplicaSetSpec{Replicas: &count, Selector: &metav1.LabelSelector{MatchLabels: match},
 			Template: corev1.PodTemplateSpec{ObjectMeta: metav1.ObjectMeta{Labels: match}, Spec: corev1.PodSpec{NodeName: node, Containers: []corev1.Container{{Name: "main", Image: "example.com/web"}}}}},
 	})
@@ -213,7 +213,7 @@ func TestDrainDistinguishesBudgetReasons(t *testing.T) {
 	if got := c.step(t, eviction.DefaultConfig()).Blocked(); !slices.Equal(got, []eviction.Reason{eviction.ManyPodDisruptionBudgets}) {
 		t.Errorf("with two budgets: got %v, want ManyPodDisruptionBudgets", got)
 	}
-	if err := c.Delete(t.Context(), &policyv1.PodDisruptionBudget{ObjectMeta: metav1.ObjectMeta{Namespace: "work", Name: "all"}}); err != nil {
+	if err := c.Delete(t.Context(), &policyv1.PodDisruptionBudget{Namespace: "work", Name: "all"}); err != nil {
 		t.Fatal(err)
 	}
 	// One pod may be evicted. The other must wait for the replacement pod, which the ReplicaSet creates.

@@ -7,7 +7,6 @@ import (
 	"testing"
 
 	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/fettle-dev/fettle/internal/decide/eviction"
@@ -38,7 +37,7 @@ func (e evictionClient) Create(context.Context, client.Object, client.Object, ..
 func TestMayEvictIsCheckedForEachPod(t *testing.T) {
 	var pods []*corev1.Pod
 	for i := range 3 * maxConcurrentEvictions {
-		pods = append(pods, &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: "work", Name: fmt.Sprintf("web-%d", i)}})
+		pods = append(pods, &corev1.Pod{Namespace: "work", Name: fmt.Sprintf("web-%d", i)})
 	}
 	e := &evictionCounter{}
 	var calls atomic.Int32

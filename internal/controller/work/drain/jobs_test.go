@@ -20,7 +20,7 @@ import (
 func TestJobPodsAreEvictedAndRecreated(t *testing.T) {
 	c := newCluster(t)
 	job := &batchv1.Job{
-		ObjectMeta: metav1.ObjectMeta{Namespace: "work", Name: "train"},
+		Namespace: "work", Name: "train",
 		Spec: batchv1.JobSpec{BackoffLimit: new(int32(0)), Template: corev1.PodTemplateSpec{
 			ObjectMeta: metav1.ObjectMeta{Labels: map[string]string{"app": "train"}},
 			Spec:       corev1.PodSpec{RestartPolicy: corev1.RestartPolicyNever, Containers: []corev1.Container{{Name: "main", Image: "example.com/train"}}}},
@@ -30,7 +30,7 @@ func TestJobPodsAreEvictedAndRecreated(t *testing.T) {
 	}
 	c.create(t, job)
 	first := c.jobPod(t, "")
-	binding := &corev1.Binding{ObjectMeta: metav1.ObjectMeta{Namespace: "work", Name: first.Name}, Target: corev1.ObjectReference{Kind: "Node", Name: node}}
+	binding := &corev1.Binding{Namespace: "work", Name: first.Name, Target: corev1.ObjectReference{Kind: "Node", Name: node}}
 	if err := c.SubResource("binding").Create(t.Context(), first, binding); err != nil {
 		t.Fatal(err)
 	}

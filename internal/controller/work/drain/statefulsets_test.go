@@ -20,7 +20,7 @@ func TestStatefulSetPodOnLostNodeIsNotForceDeleted(t *testing.T) {
 	c := clusterOf(t, controlplane.Options{ControllerManager: true, Scheduler: true})
 	change := func(name, spec, ready string) {
 		t.Helper()
-		n := &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: name}}
+		n := &corev1.Node{Name: name}
 		patch := client.RawPatch(types.MergePatchType, []byte(`{"spec":`+spec+`,"status":{"capacity":{"pods":"10"},"conditions":[{"type":"Ready","status":"`+ready+`"}]}}`))
 		if err := c.Status().Patch(t.Context(), n, patch); err != nil {
 			t.Fatal(err)
@@ -39,7 +39,7 @@ func TestStatefulSetPodOnLostNodeIsNotForceDeleted(t *testing.T) {
 	}
 	change(node, `{"taints":null}`, "True")
 	labels := map[string]string{"app": "db"}
-	c.create(t, &appsv1.StatefulSet{ObjectMeta: metav1.ObjectMeta{Namespace: "work", Name: "db"}, Spec: appsv1.StatefulSetSpec{
+	c.create(t, &appsv1.StatefulSet{Namespace: "work", Name: "db", Spec: appsv1.StatefulSetSpec{
 		Selector: &metav1.LabelSelector{MatchLabels: labels},
 		Template: corev1.PodTemplateSpec{ObjectMeta: metav1.ObjectMeta{Labels: labels}, Spec: corev1.PodSpec{Containers: []corev1.Container{{Name: "main", Image: "example.com/db"}}}},
 	}})
@@ -50,7 +50,7 @@ func TestStatefulSetPodOnLostNodeIsNotForceDeleted(t *testing.T) {
 			t.Fatalf("while Ready is %s: %s", ready, progress)
 		}
 	}
-	c.create(t, &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "other"}})
+	c.create(t, &corev1.Node{Name: "other"})
 	change("other", `{"taints":null}`, "True")
 	c.finishTermination(t.Context(), t)
 	scheduled("other")

@@ -6,7 +6,6 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	storagev1 "k8s.io/api/storage/v1"
 	"k8s.io/apimachinery/pkg/api/resource"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/fettle-dev/fettle/internal/decide/eviction"
@@ -18,8 +17,8 @@ const driver = "csi.example.com"
 // detached.
 func attached(name, attacher, node string) *storagev1.VolumeAttachment {
 	return &storagev1.VolumeAttachment{
-		ObjectMeta: metav1.ObjectMeta{Name: "csi-" + name, Finalizers: []string{"external-attacher/" + attacher}},
-		Spec:       storagev1.VolumeAttachmentSpec{Attacher: attacher, NodeName: node, Source: storagev1.VolumeAttachmentSource{PersistentVolumeName: &name}},
+		Name: "csi-" + name, Finalizers: []string{"external-attacher/" + attacher},
+		Spec: storagev1.VolumeAttachmentSpec{Attacher: attacher, NodeName: node, Source: storagev1.VolumeAttachmentSource{PersistentVolumeName: &name}},
 	}
 }
 
@@ -47,11 +46,11 @@ func TestDrainWaitsForVolumeDetach(t *testing.T) {
 	c.runPod(t, "web")
 	c.runPod(t, "stays", func(p *corev1.Pod) {
 		p.Annotations = map[string]string{corev1.MirrorPodAnnotationKey: "static"}
-		p.Spec.Volumes = []corev1.Volume{{Name: "data", VolumeSource: corev1.VolumeSource{PersistentVolumeClaim: &corev1.PersistentVolumeClaimVolumeSource{ClaimName: "of-staying"}}}}
+		p.Spec.Volumes = []corev1.Volume{{Name: "data", PersistentVolumeClaim: &corev1.PersistentVolumeClaimVolumeSource{ClaimName: "of-staying"}}}
 	})
 	data := attached("data", driver, node)
 	c.create(t, data, attached("stays", driver, node), attached("elsewhere", driver, "node-2"), attached("lost", "gone.example.com", node),
-		&storagev1.CSINode{ObjectMeta: metav1.ObjectMeta{Name: node}, Spec: storagev1.CSINodeSpec{Drivers: []storagev1.CSINodeDriver{{Name: driver, NodeID: node}}}})
+		&storagev1.CSINode{Name: node, Spec: storagev1.CSINodeSpec{Drivers: []storagev1.CSINodeDriver{{Name: driver, NodeID: node}}}})
 
 	if got := reasons(c.step(t, eviction.DefaultConfig())); len(got) != 1 || got["web"] != eviction.Terminating {
 		t.Errorf("unexpected pods after the first step: %v", got)
@@ -82,7 +81,7 @@ func TestDrainWaitsForVolumeDetach(t *testing.T) {
 func (c *cluster) createClaim(t *testing.T, name, volume string) {
 	t.Helper()
 	c.create(t, &corev1.PersistentVolumeClaim{
-		ObjectMeta: metav1.ObjectMeta{Namespace: "work", Name: name},
+		Namespace: "work", Name: name,
 		Spec: corev1.PersistentVolumeClaimSpec{VolumeName: volume, AccessModes: []corev1.PersistentVolumeAccessMode{corev1.ReadWriteOnce},
 			Resources: corev1.VolumeResourceRequirements{Requests: corev1.ResourceList{corev1.ResourceStorage: resource.MustParse("1Gi")}}},
 	})

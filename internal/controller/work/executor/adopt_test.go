@@ -4,7 +4,6 @@ import (
 	"testing"
 
 	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
@@ -19,7 +18,7 @@ func TestEditKeepsAdoptedStateUntilTheAgentReports(t *testing.T) {
 	const state = `{"tuning|1.0.0":{"name":"tuning","version":"1.0.0","stage":"apply","state":"erroring"}}`
 	nw := worktest.NodeWright("calm")
 	w := &view.NodeWright{Object: nw, Base: worktest.BasePlan(nw)}
-	node := &corev1.Node{ObjectMeta: metav1.ObjectMeta{Annotations: map[string]string{nodewrightv1alpha1.LegacyNodeStatePrefix + "calm": state}}}
+	node := &corev1.Node{Annotations: map[string]string{nodewrightv1alpha1.LegacyNodeStatePrefix + "calm": state}}
 	for want, reports := range map[string][]fettlev1alpha1.WorkProgress{state: nil, "": {{NodeWright: "calm"}}} {
 		r := newReconciler(t, env.API{}, &worktest.Env{Node: node})
 		r.work = &fettlev1alpha1.HostWork{Status: fettlev1alpha1.HostWorkStatus{Work: reports}}

@@ -67,8 +67,8 @@ func TestMayEvict(t *testing.T) {
 		{"node uncordoned", func(c *state) { c.Node.Spec.Unschedulable = false }, false},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
-			c := &state{Env: &worktest.Env{Node: &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "n0", UID: "uid-1", Labels: map[string]string{"pool": "a"},
-				Annotations: map[string]string{nodewrightv1alpha1.CordonAnnotation("loud"): "true"}}, Spec: corev1.NodeSpec{Unschedulable: true}}}}
+			c := &state{Env: &worktest.Env{Node: &corev1.Node{Name: "n0", UID: "uid-1", Labels: map[string]string{"pool": "a"},
+				Annotations: map[string]string{nodewrightv1alpha1.CordonAnnotation("loud"): "true"}, Spec: corev1.NodeSpec{Unschedulable: true}}}}
 			c.r = newReconciler(t, env.API{}, c.Env)
 			w := &view.NodeWright{Object: worktest.NodeWright("loud", worktest.WithInterrupt), NodeSelector: labels.SelectorFromSet(labels.Set{"pool": "a"})}
 			c.r.o.Ledger.SetSnapshot(&view.Snapshot{ByName: map[string]*view.NodeWright{"loud": w}})

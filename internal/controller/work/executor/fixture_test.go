@@ -6,7 +6,6 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/client-go/rest"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
@@ -29,7 +28,7 @@ func newFixture(t *testing.T, config *rest.Config) *fixture {
 		t.Fatal(err)
 	}
 	f := &fixture{c}
-	f.create(t, &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "n0"}})
+	f.create(t, &corev1.Node{Name: "n0"})
 	return f
 }
 
@@ -68,7 +67,7 @@ func newReconciler(t *testing.T, api env.API, fake *worktest.Env) *nodeReconcile
 		API: api, Ledger: state, HostWorks: &ledger.HostWorks{Live: api.Live}, Triggers: worktest.Triggers(t), Leadership: fake, Agents: fake, Nodes: fake,
 		Status: nodewrights.NewStatus(nodewrights.StatusOptions{Ledger: state}),
 	})
-	node := cmp.Or(fake.Node.DeepCopy(), &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "n0"}})
+	node := cmp.Or(fake.Node.DeepCopy(), &corev1.Node{Name: "n0"})
 	return &nodeReconciler{o: &e.o, executor: e, snapshot: &view.Snapshot{}, node: node, now: time.Now()}
 }
 

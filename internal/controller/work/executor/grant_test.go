@@ -43,7 +43,7 @@ func TestVerifyGrantRevokesGrantOfRecoveredNode(t *testing.T) {
 		{"granted within the budget", false, corev1.Node{Status: ready}, true},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
-			w := &view.NodeWright{Object: &nodewrightv1alpha1.NodeWright{ObjectMeta: metav1.ObjectMeta{Name: "tuning"}}}
+			w := &view.NodeWright{Object: &nodewrightv1alpha1.NodeWright{Name: "tuning"}}
 			r := newReconciler(t, env.API{Live: nodeReader{node: tc.live}}, &worktest.Env{})
 			g := &ledger.Grant{Compiled: w, ID: "a1", AlreadyUnavailable: tc.grant}
 			grant(r, "tuning", g)
@@ -80,7 +80,7 @@ func TestFleetStopBlocksExtendingDisruptiveAdmission(t *testing.T) {
 }
 
 func TestRemoveStaleWorkKeepsWorkOfLiveNode(t *testing.T) {
-	work := &fettlev1alpha1.HostWork{ObjectMeta: metav1.ObjectMeta{Name: "n0"}, Spec: fettlev1alpha1.HostWorkSpec{NodeUID: "uid-1"}}
+	work := &fettlev1alpha1.HostWork{Name: "n0", Spec: fettlev1alpha1.HostWorkSpec{NodeUID: "uid-1"}}
 	for _, tc := range []struct {
 		name    string
 		liveUID types.UID
@@ -90,7 +90,7 @@ func TestRemoveStaleWorkKeepsWorkOfLiveNode(t *testing.T) {
 			live := nodeReader{node: corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "n0", UID: tc.liveUID}}}
 			deleted := &deleteCounter{}
 			c := newReconciler(t, env.API{Live: live, Client: deleted}, &worktest.Env{}).executor
-			removed, err := c.removeStaleWork(t.Context(), &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "n0", UID: "uid-2"}}, work)
+			removed, err := c.removeStaleWork(t.Context(), &corev1.Node{Name: "n0", UID: "uid-2"}, work)
 			if err != nil || removed != tc.want || deleted.count > 0 != tc.want {
 				t.Errorf("removeStaleWork() = %v, %v; deleted %d objects", removed, err, deleted.count)
 			}

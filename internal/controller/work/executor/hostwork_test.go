@@ -6,7 +6,6 @@ import (
 	"testing"
 
 	jsonpatch "gopkg.in/evanphx/json-patch.v4"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/decide/view"
@@ -14,7 +13,7 @@ import (
 
 // A patch changes only the edited fields, and fails if another client has changed the plans.
 func TestBuildPatch(t *testing.T) {
-	previous := &fettlev1alpha1.HostWork{ObjectMeta: metav1.ObjectMeta{Name: "n", UID: "u", Generation: 3}}
+	previous := &fettlev1alpha1.HostWork{Name: "n", UID: "u", Generation: 3}
 	previous.Spec.Work = []fettlev1alpha1.PlannedWork{{NodeWright: "a", Revision: "1"}, {NodeWright: "b", Revision: "1"}}
 	apply := func(to *fettlev1alpha1.HostWork, edits ...planEdit) (*fettlev1alpha1.HostWork, error) {
 		text, err := buildPatch(previous, edits)

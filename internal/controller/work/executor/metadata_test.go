@@ -4,7 +4,6 @@ import (
 	"testing"
 
 	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/fettle-dev/fettle/internal/controller/work/env"
@@ -18,7 +17,7 @@ import (
 // uncordoned it.
 func TestDesiredMetadata(t *testing.T) {
 	node := func(uid types.UID) *corev1.Node {
-		return &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "n0", UID: uid}}
+		return &corev1.Node{Name: "n0", UID: uid}
 	}
 	for _, tc := range []struct {
 		name   string

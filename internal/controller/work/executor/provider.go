@@ -6,7 +6,6 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
@@ -42,7 +41,7 @@ func (r *nodeReconciler) writeProviderRequest(ctx context.Context, change nodeme
 		metadata["labels"] = change.Labels
 	}
 	patch, _ := json.Marshal(map[string]any{"metadata": metadata}) // strings always encode
-	node := &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: r.node.Name}}
+	node := &corev1.Node{Name: r.node.Name}
 	retry := env.StaleCacheRetry
 	switch err := r.o.Client.Patch(ctx, node, client.RawPatch(types.MergePatchType, patch), nodewriter.FieldOwner); {
 	case err == nil:

@@ -6,7 +6,6 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
@@ -21,7 +20,7 @@ func (r *nodeReconciler) deleteNode(ctx context.Context, m *fettlev1alpha1.Maint
 	if !r.o.Leadership.IsLeader() {
 		return
 	}
-	node := &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: m.Spec.NodeName}}
+	node := &corev1.Node{Name: m.Spec.NodeName}
 	switch err := r.o.Client.Delete(ctx, node, client.Preconditions{UID: &m.Status.NodeUID, ResourceVersion: &r.node.ResourceVersion}); {
 	case err == nil:
 		r.o.Log.Info("Node deleted for replacement", "maintenance", m.Name, "node", node.Name)

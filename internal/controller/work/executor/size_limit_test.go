@@ -40,7 +40,7 @@ func TestOversizedPlanDoesNotBlockOtherEdits(t *testing.T) {
 		{"rejected by the API server", 8},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
-			work := &fettlev1alpha1.HostWork{ObjectMeta: metav1.ObjectMeta{Name: "n0"}, Spec: fettlev1alpha1.HostWorkSpec{
+			work := &fettlev1alpha1.HostWork{Name: "n0", Spec: fettlev1alpha1.HostWorkSpec{
 				NodeUID: node.UID, FormatVersion: fettlev1alpha1.HostWorkFormat, Work: []fettlev1alpha1.PlannedWork{{NodeWright: "zeal", UID: "uid-z", Revision: "r"}}}}
 			f.create(t, work)
 			t.Cleanup(func() {

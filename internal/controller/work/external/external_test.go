@@ -6,7 +6,6 @@ import (
 	"testing"
 	"time"
 
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/types"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -19,7 +18,7 @@ import (
 
 // maintenanceOf returns a Maintenance with one external step for each template.
 func maintenanceOf(node string, templates ...string) *fettlev1alpha1.Maintenance {
-	m := &fettlev1alpha1.Maintenance{ObjectMeta: metav1.ObjectMeta{Name: "m-" + node, UID: types.UID("uid-" + node)}, Spec: fettlev1alpha1.MaintenanceSpec{NodeName: node}}
+	m := &fettlev1alpha1.Maintenance{Name: "m-" + node, UID: types.UID("uid-" + node), Spec: fettlev1alpha1.MaintenanceSpec{NodeName: node}}
 	for _, name := range templates {
 		m.Spec.Steps = append(m.Spec.Steps, fettlev1alpha1.MaintenanceStep{External: &fettlev1alpha1.ExternalStep{
 			Template: fettlev1alpha1.ObjectReference{APIVersion: "example.com/v1", Kind: "FenceTemplate", Namespace: "default", Name: name},

@@ -6,7 +6,6 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 )
 
@@ -15,7 +14,7 @@ const noNode = "fettle_permission_check"
 
 // CheckNodeDeletion returns why the controller cannot delete Nodes, or "". An error is temporary.
 func (r Requester) CheckNodeDeletion(ctx context.Context) (problem string, _ error) {
-	switch err := r.Client.Delete(ctx, &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: noNode}}, client.DryRunAll); {
+	switch err := r.Client.Delete(ctx, &corev1.Node{Name: noNode}, client.DryRunAll); {
 	case apierrors.IsForbidden(err):
 		return "the controller may not delete Nodes; set the chart value controller.deleteNodes to true", nil
 	case client.IgnoreNotFound(err) != nil:

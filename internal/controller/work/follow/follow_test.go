@@ -22,14 +22,14 @@ import (
 
 func newPod(name, node string) *corev1.Pod {
 	return &corev1.Pod{
-		ObjectMeta: metav1.ObjectMeta{Namespace: metav1.NamespaceDefault, Name: name, Labels: map[string]string{"app": name}},
-		Spec:       corev1.PodSpec{NodeName: node, Containers: []corev1.Container{{Name: "main", Image: "example.com/main"}}},
+		Namespace: metav1.NamespaceDefault, Name: name, Labels: map[string]string{"app": name},
+		Spec: corev1.PodSpec{NodeName: node, Containers: []corev1.Container{{Name: "main", Image: "example.com/main"}}},
 	}
 }
 
 func TestOnRealAPIServer(t *testing.T) {
 	c := must.Value(client.NewWithWatch(controlplane.ForTest(t, controlplane.Options{}).Config(), client.Options{}))
-	account := &corev1.ServiceAccount{ObjectMeta: metav1.ObjectMeta{Namespace: metav1.NamespaceDefault, Name: "default"}}
+	account := &corev1.ServiceAccount{Namespace: metav1.NamespaceDefault, Name: "default"}
 	await.That(t, "the namespace", func() bool { return client.IgnoreAlreadyExists(c.Create(t.Context(), account)) == nil })
 	t.Run("a list follows the pods of one node", func(t *testing.T) { testPods(t, c) })
 	t.Run("the watched budgets predict each eviction", func(t *testing.T) { testRefusals(t, c) })
@@ -115,7 +115,7 @@ func TestTrimmedPodsDrainAlike(t *testing.T) {
 			p.Annotations = map[string]string{corev1.MirrorPodAnnotationKey: "", "other": "x"}
 		},
 		"local data": func(p *corev1.Pod) {
-			p.Spec.Volumes = []corev1.Volume{{Name: "token"}, {VolumeSource: corev1.VolumeSource{EmptyDir: &corev1.EmptyDirVolumeSource{}}}}
+			p.Spec.Volumes = []corev1.Volume{{Name: "token"}, {EmptyDir: &corev1.EmptyDirVolumeSource{}}}
 		},
 		"a replacement that names its node": func(p *corev1.Pod) {
 			p.CreationTimestamp = metav1.NewTime(started.Add(time.Minute))

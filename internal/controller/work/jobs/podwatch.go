@@ -131,7 +131,7 @@ func trimPod(object any, selector labels.Selector, namespace string) any {
 	if !ok || pod.UID == "" { // an informer can transform an object twice
 		return object
 	}
-	trimmed := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: pod.Namespace, Name: pod.Name, ResourceVersion: pod.ResourceVersion, DeletionTimestamp: pod.DeletionTimestamp}}
+	trimmed := &corev1.Pod{Namespace: pod.Namespace, Name: pod.Name, ResourceVersion: pod.ResourceVersion, DeletionTimestamp: pod.DeletionTimestamp}
 	keepLabels := func(string) []policyv1.PodDisruptionBudget {
 		trimmed.Labels = labels.Merge(pod.Labels, nil)
 		return nil

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/labels"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
@@ -29,7 +28,7 @@ func TestOnlyJobsThatMatterCauseAPass(t *testing.T) {
 		}
 		job := labels.Set{"app": "job"}
 		podOn := func(node string) *corev1.Pod {
-			return &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: node, Labels: job}, Spec: corev1.PodSpec{NodeName: node}}
+			return &corev1.Pod{Namespace: "default", Name: node, Labels: job, Spec: corev1.PodSpec{NodeName: node}}
 		}
 		ctx := t.Context()
 		w := &Watcher{Client: c, Namespace: "fettle-system", Wake: func() { woken.Store(true) }}

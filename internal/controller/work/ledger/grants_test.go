@@ -11,7 +11,7 @@ import (
 )
 
 func TestGrantProtocol(t *testing.T) {
-	waiting := &fettlev1alpha1.Maintenance{ObjectMeta: metav1.ObjectMeta{Name: "m", UID: "uid", ResourceVersion: "1"}}
+	waiting := &fettlev1alpha1.Maintenance{Name: "m", UID: "uid", ResourceVersion: "1"}
 	waiting.Spec.NodeName = "n0"
 	active := waiting.DeepCopy()
 	active.ResourceVersion = "2"

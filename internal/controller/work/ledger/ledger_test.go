@@ -8,7 +8,6 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
-	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/controller/work/worktest"
 	"github.com/fettle-dev/fettle/internal/decide/planner"
 	"github.com/fettle-dev/fettle/internal/decide/view"
@@ -71,7 +70,7 @@ func TestPinnedDigestsSurviveLeaderChange(t *testing.T) {
 		var work fettlev1alpha1.HostWork
 		work.Spec.Work = []fettlev1alpha1.PlannedWork{base}
 		work.Status.Work = []fettlev1alpha1.WorkProgress{{NodeWright: "a", UID: "uid-1", Packages: []fettlev1alpha1.PackageProgress{
-			{PackageStatus: nodewrightv1alpha1.PackageStatus{Name: "tuning", Version: image.Version, Image: image.Image}, Digest: reported}}}}
+			{Name: "tuning", Version: image.Version, Image: image.Image, Digest: reported}}}}
 		return work
 	}
 	b := New()
@@ -149,7 +148,7 @@ func TestOnlyAReportOnThePlannedTagPins(t *testing.T) {
 		"pulled by digest":   func(r *report) { r.ContainerSHA = digest },
 	} {
 		planned := worktest.BasePlan(worktest.NodeWright("a"))
-		r := report{PackageStatus: nodewrightv1alpha1.PackageStatus{Name: "tuning", Version: "1.0.0", Image: "example.com/tuning"}, Digest: digest}
+		r := report{Name: "tuning", Version: "1.0.0", Image: "example.com/tuning", Digest: digest}
 		if change != nil {
 			change(&r)
 		}

@@ -14,7 +14,7 @@ import (
 func TestRecreatedMaintenanceReturnsToItsPlace(t *testing.T) {
 	start := time.Date(2027, 1, 1, 0, 0, 0, 0, time.UTC)
 	created := func(name, uid string, after time.Duration) *fettlev1alpha1.Maintenance {
-		return &fettlev1alpha1.Maintenance{ObjectMeta: metav1.ObjectMeta{Name: name, UID: types.UID(uid), CreationTimestamp: metav1.NewTime(start.Add(after))}}
+		return &fettlev1alpha1.Maintenance{Name: name, UID: types.UID(uid), CreationTimestamp: metav1.NewTime(start.Add(after))}
 	}
 	record := maintenance.Annotation(created("old", "1", 0), &fettlev1alpha1.MaintenanceStatus{Phase: fettlev1alpha1.MaintenanceWaiting})
 	l := New()

@@ -148,7 +148,7 @@ func (l *Leases) Hold(ctx context.Context, node *corev1.Node, now time.Time) (bo
 	case holder == Holder && now.Sub(current.Spec.RenewTime.Time) < renewAge:
 		return true, nil
 	}
-	lease := &coordinationv1.Lease{ObjectMeta: metav1.ObjectMeta{Namespace: l.namespace, Name: leasePrefix + node.Name}}
+	lease := &coordinationv1.Lease{Namespace: l.namespace, Name: leasePrefix + node.Name}
 	if current != nil {
 		lease = current.DeepCopy()
 	}

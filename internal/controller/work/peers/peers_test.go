@@ -40,7 +40,7 @@ func TestLeases(t *testing.T) {
 		must.NoError(t, limited.Err())
 		return l
 	}
-	node := &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "a", UID: "u"}}
+	node := &corev1.Node{Name: "a", UID: "u"}
 	hold := func(l *Leases, at time.Time, want bool) {
 		t.Helper()
 		if held, err := l.Hold(ctx, node, at); held != want || err != nil {
@@ -56,9 +56,9 @@ func TestLeases(t *testing.T) {
 
 	// Missing permissions must not stop the controller, even if another role lets it read the namespace.
 	hold(watch(), now, true)
-	must.NoError(t, admin.Create(ctx, &rbacv1.ClusterRole{ObjectMeta: metav1.ObjectMeta{Name: "other"}, Rules: []rbacv1.PolicyRule{{APIGroups: []string{""}, Resources: []string{"namespaces"}, Verbs: []string{"get"}}}}))
+	must.NoError(t, admin.Create(ctx, &rbacv1.ClusterRole{Name: "other", Rules: []rbacv1.PolicyRule{{APIGroups: []string{""}, Resources: []string{"namespaces"}, Verbs: []string{"get"}}}}))
 	must.NoError(t, admin.Create(ctx, &rbacv1.ClusterRoleBinding{
-		ObjectMeta: metav1.ObjectMeta{Name: "other"}, RoleRef: rbacv1.RoleRef{Kind: "ClusterRole", Name: "other"}, Subjects: []rbacv1.Subject{{Kind: "User", Name: config.Impersonate.UserName}},
+		Name: "other", RoleRef: rbacv1.RoleRef{Kind: "ClusterRole", Name: "other"}, Subjects: []rbacv1.Subject{{Kind: "User", Name: config.Impersonate.UserName}},
 	}))
 	await.That(t, "the other role is active", func() bool { return own.Get(ctx, client.ObjectKey{Name: "default"}, &corev1.Namespace{}) == nil })
 	hold(watch(), now, true)
@@ -67,7 +67,7 @@ func TestLeases(t *testing.T) {
 	await.That(t, "the permissions are active", func() bool { return own.List(ctx, &coordinationv1.LeaseList{}) == nil })
 	l := watch()
 	hold(l, now, true)
-	must.NoError(t, admin.Create(ctx, &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: namespace}}))
+	must.NoError(t, admin.Create(ctx, &corev1.Namespace{Name: namespace}))
 	await.That(t, "the new namespace is seen", l.Enabled)
 
 	hold(l, now, true)
@@ -88,7 +88,7 @@ func TestLeases(t *testing.T) {
 		t.Errorf("after Release: got %v, want NotFound", err)
 	}
 
-	must.NoError(t, admin.Create(ctx, &coordinationv1.Lease{ObjectMeta: metav1.ObjectMeta{Namespace: namespace, Name: "node-a"}, Spec: coordinationv1.LeaseSpec{
+	must.NoError(t, admin.Create(ctx, &coordinationv1.Lease{Namespace: namespace, Name: "node-a", Spec: coordinationv1.LeaseSpec{
 		HolderIdentity: new("node-maintenance"), LeaseDurationSeconds: new(int32(60)), RenewTime: new(metav1.NewMicroTime(now)),
 	}}))
 	await.That(t, "the other holder is seen", func() bool { description, _ := l.Foreign(node.Name, now); return description != "" })

@@ -44,7 +44,7 @@ func (p *pass) recordOperations(ctx context.Context, all []fettlev1alpha1.Operat
 	for i := range all {
 		op := new(all[i])
 		r := p.operationRecord(op)
-		first := fettlev1alpha1.Operation{ObjectMeta: metav1.ObjectMeta{CreationTimestamp: r.Created}, Spec: op.Spec}
+		first := fettlev1alpha1.Operation{CreationTimestamp: r.Created, Spec: op.Spec}
 		created[string(r.UID)] = createdAt(&first)
 		delete(known, r.Key)
 		if op.GenerateName == "" && r.Status.Phase != fettlev1alpha1.OperationFailed {

@@ -54,7 +54,7 @@ func newOperationFixture(t *testing.T) *operationFixture {
 		plan := worktest.BasePlan(w.Object)
 		plan.Admission = &fettlev1alpha1.Admission{}
 		d.plans[name] = plan
-		d.p.cluster.Nodes = append(d.p.cluster.Nodes, &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: name}})
+		d.p.cluster.Nodes = append(d.p.cluster.Nodes, &corev1.Node{Name: name})
 		d.observe(name, planner.NodeSummary{})
 	}
 	return d
@@ -68,8 +68,8 @@ func (d *operationFixture) observe(node string, summary planner.NodeSummary) {
 // rerunAt returns a Rerun Operation that was created at the given Unix time.
 func rerunAt(name string, second int64, stage nodewrightv1alpha1.Stage) fettlev1alpha1.Operation {
 	return fettlev1alpha1.Operation{
-		ObjectMeta: metav1.ObjectMeta{Name: name, UID: types.UID(name), CreationTimestamp: metav1.Unix(second, 0)},
-		Spec:       fettlev1alpha1.OperationSpec{Action: fettlev1alpha1.ActionRerun, NodeWright: "calm", Package: "tuning", Stage: stage},
+		Name: name, UID: types.UID(name), CreationTimestamp: metav1.Unix(second, 0),
+		Spec: fettlev1alpha1.OperationSpec{Action: fettlev1alpha1.ActionRerun, NodeWright: "calm", Package: "tuning", Stage: stage},
 	}
 }
 

@@ -42,16 +42,16 @@ func newPass(t *testing.T, cached client.Reader, fake *worktest.Env, all ...*vie
 		WakeWaiting: func() {},
 		Host:        func(node string) *fettlev1alpha1.Host { return env.API{Cache: cached}.CachedHost(t.Context(), node) },
 		Busy:        func() bool { return false },
-		API:         env.API{Cache: cached}, Ledger: ledger.New(), HostWorks: &ledger.HostWorks{Cache: cached}, Triggers: worktest.Triggers(t), NodeWrightsKnown: &atomic.Bool{},
-		Policies:   repairpolicy.NewManager(repairpolicy.Options{API: env.API{Cache: cached}, Leadership: leadership}),
-		Leadership: leadership, Agents: fake, Gate: openGate{}, Jobs: &jobs.Watcher{}, NodeWrights: nodewrights.NewManager(nodewrights.Options{API: env.API{Cache: fakeclient.NewFakeClient()}, Leadership: leadership}),
+		Cache:       cached, Ledger: ledger.New(), HostWorks: &ledger.HostWorks{Cache: cached}, Triggers: worktest.Triggers(t), NodeWrightsKnown: &atomic.Bool{},
+		Policies:   repairpolicy.NewManager(repairpolicy.Options{Cache: cached, Leadership: leadership}),
+		Leadership: leadership, Agents: fake, Gate: openGate{}, Jobs: &jobs.Watcher{}, NodeWrights: nodewrights.NewManager(nodewrights.Options{Cache: fakeclient.NewFakeClient(), Leadership: leadership}),
 	})
 	snapshot := view.NewSnapshot(&fettlev1alpha1.FleetPolicySpec{}, all)
 	return &pass{o: &s.o, scheduler: s, snapshot: snapshot, cluster: view.Cluster{Snapshot: snapshot, ForeignLease: s.o.Leases.Foreign}}
 }
 
 func readyNode(name string) *corev1.Node {
-	n := &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: name, UID: "uid-1"}}
+	n := &corev1.Node{Name: name, UID: "uid-1"}
 	n.Status.Conditions = []corev1.NodeCondition{{Type: corev1.NodeReady, Status: corev1.ConditionTrue}}
 	return n
 }
@@ -127,7 +127,7 @@ func TestNoAdmissionBeforeTheHarmToOtherNodesIsKnown(t *testing.T) {
 			cache := fakeclient.NewClientBuilder().WithScheme(scheme)
 			for i := range tc.unreconciled {
 				n := readyNode("n" + strconv.Itoa(i))
-				work := &fettlev1alpha1.HostWork{ObjectMeta: metav1.ObjectMeta{Name: n.Name}}
+				work := &fettlev1alpha1.HostWork{Name: n.Name}
 				tc.past(n, work)
 				nodes = append(nodes, n)
 				cache.WithObjects(work)
@@ -195,7 +195,7 @@ func TestSkippedWorkIsRetriedAfterLeadershipLapse(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				ctx, cancel := context.WithCancel(t.Context())
 				fake := &worktest.Env{}
-				one := &passCountingCache{node: &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "n0", UID: "uid-1"}}}
+				one := &passCountingCache{node: &corev1.Node{Name: "n0", UID: "uid-1"}}
 				c := newPass(t, one, fake).scheduler
 				nodes := toolscache.NewStore(toolscache.MetaNamespaceKeyFunc)
 				if err := nodes.Add(one.node); err != nil {

@@ -58,7 +58,7 @@ func Triggers(t *testing.T) *env.Triggers {
 
 // NodeWright returns a NodeWright with one package.
 func NodeWright(name string, changes ...func(*nodewrightv1alpha1.NodeWrightSpec)) *nodewrightv1alpha1.NodeWright {
-	nw := &nodewrightv1alpha1.NodeWright{ObjectMeta: metav1.ObjectMeta{Name: name}}
+	nw := &nodewrightv1alpha1.NodeWright{Name: name}
 	nw.Spec.NodeSelectors = metav1.LabelSelector{MatchLabels: map[string]string{"pool": "a"}}
 	nw.Spec.Packages = map[string]nodewrightv1alpha1.Package{"tuning": {Version: "1.0.0", Image: "example.com/tuning"}}
 	for _, change := range changes {

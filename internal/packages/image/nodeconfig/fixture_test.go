@@ -50,7 +50,7 @@ func newNode(t testing.TB) *node {
 	host, err := hostfs.Open(t.TempDir())
 	must.NoError(t, err)
 	t.Cleanup(func() { host.Close() })
-	return &node{Node: nodeconfig.Node{Host: host}, t: t}
+	return &node{Host: host, t: t}
 }
 
 func (n *node) write(file, content string) {

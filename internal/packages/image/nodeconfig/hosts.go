@@ -37,8 +37,8 @@ func (n Node) Hosts(registry string) ([]image.Host, error) {
 // directoryHosts returns the servers in a registry's directory below certs.d, if it has one.
 func (n Node) directoryHosts(registry string) ([]image.Host, error) {
 	names := []string{registry, "_default"}
-	if i := strings.LastIndex(registry, ":"); i > 0 {
-		names = slices.Insert(names, 0, registry[:i]+"_"+registry[i+1:]+"_")
+	if host, port, found := strings.CutLast(registry, ":"); found && host != "" {
+		names = slices.Insert(names, 0, host+"_"+port+"_")
 	}
 	for _, root := range append(hostlayout.ReadContainerd(n.Host).RegistryDirs, crioCertificates) {
 		for _, name := range names {
