@@ -11,6 +11,7 @@ import (
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	pluginfleet "github.com/fettle-dev/fettle/internal/plugin/fleet"
+	"github.com/fettle-dev/fettle/internal/plugin/inspect"
 	"github.com/fettle-dev/fettle/internal/plugin/maintain"
 	"github.com/fettle-dev/fettle/internal/plugin/session"
 	"github.com/fettle-dev/fettle/internal/plugin/tickets"
@@ -62,6 +63,7 @@ func (r *replay) runPlugin(args ...string) (string, error) {
 	root := &cobra.Command{SilenceErrors: true, SilenceUsage: true}
 	root.AddGroup(&cobra.Group{ID: session.GroupInspect}, &cobra.Group{ID: session.GroupOperate})
 	s.AddFlags(root)
+	root.AddCommand(inspect.Commands(s)...)
 	root.AddCommand(maintain.Commands(s)...)
 	root.SetArgs(append([]string{"--yes"}, args...))
 	err := root.ExecuteContext(r.t.Context())
