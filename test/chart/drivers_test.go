@@ -11,6 +11,7 @@ import (
 	readinessv1alpha1 "github.com/fettle-dev/fettle/api/readiness/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/decide/nodemeta"
 	"github.com/fettle-dev/fettle/internal/decide/tolerations"
+	"github.com/fettle-dev/fettle/internal/plugin/advice"
 	"github.com/fettle-dev/fettle/internal/plugin/fleet"
 	"github.com/fettle-dev/fettle/internal/plugin/status"
 	"github.com/fettle-dev/fettle/test/manual"
@@ -53,7 +54,7 @@ func TestValuesForTheGPUOperatorTolerateEveryShippedTaint(t *testing.T) {
 	if taint, blocks := tolerations.BlockingTaint(guide.DaemonSets.Tolerations, all, tolerations.WithoutComparison); blocks {
 		t.Errorf("the guide does not tolerate %s", taint.ToString())
 	}
-	warnings := status.Of(&o, fleet.Hints{}).Warnings
+	warnings := status.Of(&o, advice.Hints{}).Warnings
 	if len(warnings) != 1 {
 		t.Fatalf("want one warning, got %v", warnings)
 	}

@@ -2,24 +2,13 @@ package fleet
 
 import (
 	"context"
-	"fmt"
 	"iter"
-	"strings"
 
 	appsv1 "k8s.io/api/apps/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/fields"
 	"k8s.io/apimachinery/pkg/labels"
-)
-
-const (
-	// ReasonTaintNotTolerated is the reason of a driver that lacks a toleration.
-	ReasonTaintNotTolerated = "TaintNotTolerated"
-	// ReasonUpgradesStalled replaces it if that stalls the upgrades of the driver.
-	ReasonUpgradesStalled = "DriverUpgradesStalled"
-	// DaemonSetLink is the kind of the links about drivers and device plugins.
-	DaemonSetLink = "daemonset"
 )
 
 // loadDaemonSets reads all DaemonSets in one request, or only Fettle's if the user may not.
@@ -71,16 +60,4 @@ func (o *Objects) Drivers() iter.Seq2[*DriverOperator, *appsv1.DaemonSet] {
 			}
 		}
 	}
-}
-
-// Describe returns the effect of a gap on the driver's upgrades.
-func (g *TolerationGap) Describe(op *DriverOperator) (reason, message string) {
-	if !g.StallsUpgrades() {
-		return ReasonTaintNotTolerated, fmt.Sprintf("a taint can stop all driver upgrades of the %s; the driver does not tolerate %s", op.Name, strings.Join(g.Possible, ", "))
-	}
-	nodes := "node " + g.Tainted[0]
-	if more := len(g.Tainted) - 1; more > 0 {
-		nodes += fmt.Sprintf(" and %d more", more)
-	}
-	return ReasonUpgradesStalled, fmt.Sprintf("the %s can upgrade no node, because its driver does not tolerate %s on %s", op.Name, strings.Join(g.Present, ", "), nodes)
 }

@@ -1,7 +1,6 @@
 package fleet_test
 
 import (
-	"os/exec"
 	"testing"
 	"time"
 
@@ -63,15 +62,6 @@ func TestSkew(t *testing.T) {
 		o := fleettest.Cluster(t, `deployments: [{spec: {template: {spec: {containers: [{image: "`+image+`"}]}}}}]`)
 		if got := o.Skew("v1.2.0"); (got != "") != want {
 			t.Errorf("%s: %q", image, got)
-		}
-	}
-}
-
-func TestHintsQuoteForTheShell(t *testing.T) {
-	for _, arg := range []string{"plain", "", "a b", "it's", "$(echo x)", "a;b", "*", "~", "a\nb"} {
-		out, err := exec.CommandContext(t.Context(), "sh", "-c", fleet.Hints{Program: "printf '[%s]'"}.Plugin(arg)).Output()
-		if err != nil || string(out) != "["+arg+"]" {
-			t.Errorf("%q became %q: %v", arg, out, err)
 		}
 	}
 }

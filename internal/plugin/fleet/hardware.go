@@ -69,7 +69,7 @@ func (g groupings) add(key, value, node string) {
 func (o *Objects) CompareHardware() HardwareComparison {
 	c := HardwareComparison{Differences: []HardwareDifference{}, NotCompared: []string{}, Versions: o.Versions()}
 	hosts := Index(o.Hosts)
-	for model, nodes := range o.nodesByModel(hosts) {
+	for model, nodes := range o.NodesByModel(hosts) {
 		if model == "" || len(nodes) == 1 {
 			c.NotCompared = append(c.NotCompared, nodes...)
 			continue
@@ -105,9 +105,9 @@ func unusualValues(model, property string, values nodesByValue) (all []HardwareD
 	return all
 }
 
-// nodesByModel groups the nodes by their system and their kind of GPU. The model is "" if neither is known. A node that cannot name
+// NodesByModel groups the nodes by their system and their kind of GPU. The model is "" if neither is known. A node that cannot name
 // its GPUs may have lost them or their driver, so it joins the largest group of its system.
-func (o *Objects) nodesByModel(hosts map[string]*fettlev1alpha1.Host) nodesByValue {
+func (o *Objects) NodesByModel(hosts map[string]*fettlev1alpha1.Host) map[string][]string {
 	systems := groupings{}
 	for i := range o.Nodes {
 		node := &o.Nodes[i]

@@ -6,7 +6,6 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
-	"github.com/fettle-dev/fettle/internal/plugin/roles"
 )
 
 // ReasonAccountRecreated means that an agent that runs as a unit has a token of an earlier ServiceAccount.
@@ -59,11 +58,4 @@ func (o *Objects) reportedSince(node string, host *fettlev1alpha1.Host, since ti
 	}
 	lease := o.AgentLeases[node]
 	return lease != nil && lease.Spec.RenewTime != nil && lease.Spec.RenewTime.After(since.Add(tokenSlack))
-}
-
-// Rejoin returns the command that replaces the kubeconfig of an agent that runs as a unit.
-func (h Hints) Rejoin(node string) string {
-	need, _ := roles.OfPlugin("join")
-	install := ShellLine("ssh", []string{node, "sudo", "install", "-m", "0600", "/dev/stdin", "/etc/fettle/kubeconfig"})
-	return h.WithRole(need.In(h.Namespace), h.pluginLine("join", node)+" | "+install)
 }

@@ -41,7 +41,7 @@ func (o *Objects) LongWaits() map[string]LongWait {
 	for i := range o.Maintenances {
 		m := &o.Maintenances[i]
 		_, isPlanned := planned[m.Spec.NodeName]
-		waits := maintenance.AwaitsProtectedPods(m) || isPlanned && !m.Finished() || m.Quarantines() && hasPodsLeft(m) && m.Status.WaitingFor == nil
+		waits := maintenance.AwaitsProtectedPods(m) || isPlanned && !m.Finished() || m.Quarantines() && HasPodsLeft(m) && m.Status.WaitingFor == nil
 		since := maintenance.DueTime(m)
 		isLong := m.Spec.EvictAfter == nil && o.Now.Sub(since) >= ticket.LongWait
 		if _, known := all[m.Spec.NodeName]; !known && waits && isLong {
@@ -88,15 +88,4 @@ func (l *Loader) loadAwaitedPods(ctx context.Context, o *Objects) {
 			o.Unread = append(o.Unread, err)
 		}
 	}
-}
-
-// Kind names the kind of work that waits.
-func (w LongWait) Kind() string {
-	switch {
-	case w.Work == nil:
-		return "a rollout"
-	case w.Work.Spec.Repair == nil:
-		return "the request"
-	}
-	return "the repair"
 }

@@ -12,7 +12,6 @@ import (
 	"github.com/fettle-dev/fettle/internal/decide/maintenance"
 	"github.com/fettle-dev/fettle/internal/decide/parts"
 	"github.com/fettle-dev/fettle/internal/decide/planner"
-	"github.com/fettle-dev/fettle/internal/decide/status"
 	"github.com/fettle-dev/fettle/internal/reasons"
 )
 
@@ -95,7 +94,7 @@ func SummarizeMaintenance(m *fettlev1alpha1.Maintenance) Maintenance {
 		out.FinishJobs = r.FinishJobs
 	}
 	if m.Quarantines() {
-		out.SafeToSwitchOff = safetyOf(m)
+		out.SafeToSwitchOff = SafetyOf(m)
 		out.Verifying = IsVerifying(m) && (maintenance.ReleasePending(m) || len(s.ChangedParts) > 0)
 	}
 	if len(s.ChangedParts) > 0 || s.FailedReleases > 0 || s.ReleaseReason == fettlev1alpha1.ReleasedByUser {
@@ -182,14 +181,6 @@ func (m *Maintenance) AwaitsJobs() bool {
 // NeedsApproval reports whether a repair waits for a person to approve it.
 func (m *Maintenance) NeedsApproval() bool {
 	return slices.Contains([]planner.Reason{planner.Approval, planner.RolloutFailed, planner.CordonedByOthers}, planner.Reason(m.WaitingFor))
-}
-
-// DrainAdvice returns what helps a Maintenance whose drain is blocked, or "" if it is not.
-func (m *Maintenance) DrainAdvice() string {
-	if m.Phase != fettlev1alpha1.MaintenanceDraining {
-		return ""
-	}
-	return AdviceFor(Wait{Type: status.DrainBlocked, Reason: m.WaitingFor})
 }
 
 // slowVerification is how long a node may take to pass the verification after a hold before it is a problem. The controller sets

@@ -12,9 +12,6 @@ import (
 // ReasonStartupFailed is the reason of a new node that has not become usable.
 const ReasonStartupFailed = "StartupFailed"
 
-// DeletionAdvice follows a statement that nodes cost money.
-const DeletionAdvice = "Fettle deletes a node only in a replace step, which needs the chart value controller.deleteNodes"
-
 // HasFailedToStart reports whether Karpenter waits for a node that has failed for too long, or is quarantined.
 func (o *Objects) HasFailedToStart(node *corev1.Node) bool {
 	if !nodemeta.IsUninitialized(node) || node.DeletionTimestamp != nil {

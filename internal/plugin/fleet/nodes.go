@@ -25,6 +25,9 @@ import (
 	"github.com/fettle-dev/fettle/internal/reasons"
 )
 
+// ReasonWorkFailed is the reason of a node on which the work of a NodeWright has failed.
+const ReasonWorkFailed = "WorkFailed"
+
 // Summarize returns a summary of each Node, worst first and then by name. It uses Nodes, Hosts, HostWorks, Rules,
 // NodeWrights and Maintenances.
 func (o *Objects) Summarize() []Node {

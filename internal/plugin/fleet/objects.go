@@ -1,5 +1,5 @@
-// Package fleet loads the fleet, and summarizes its nodes, Maintenances and rollouts. The packages history, tickets, status and
-// why build on it, for the commands and for the web view.
+// Package fleet loads the fleet, and summarizes its nodes, Maintenances and rollouts. It gives no advice. The packages advice,
+// history, tickets, status and why build on it, for the commands and for the web view.
 //
 // Loader reads Objects from the API server. Everything else is a pure function of Objects, so a caller may also fill them
 // from watches. The JSON keys of the result types are the output of -o json, and part of the API.
@@ -12,6 +12,7 @@ import (
 	coordinationv1 "k8s.io/api/coordination/v1"
 	corev1 "k8s.io/api/core/v1"
 	policyv1 "k8s.io/api/policy/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
@@ -97,4 +98,17 @@ func Index[T any, P named[T]](objects []T) map[string]P {
 		byName[P(&objects[i]).GetName()] = &objects[i]
 	}
 	return byName
+}
+
+// ControllerOf returns the zero value for an object without a controller.
+func ControllerOf(object metav1.Object) metav1.OwnerReference {
+	if owner := metav1.GetControllerOfNoCopy(object); owner != nil {
+		return *owner
+	}
+	return metav1.OwnerReference{}
+}
+
+// QualifiedName returns NAMESPACE/NAME.
+func QualifiedName(object metav1.Object) string {
+	return object.GetNamespace() + "/" + object.GetName()
 }

@@ -4,7 +4,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/fettle-dev/fettle/internal/plugin/fleet"
 	"github.com/fettle-dev/fettle/internal/plugin/fleet/fleettest"
 )
 
@@ -22,28 +21,5 @@ func TestRemainingFaults(t *testing.T) {
 		if got := strings.Join(fleettest.Cluster(t, fleettest.InQuarantine(change)...).RemainingFaults("a"), ", "); got != want {
 			t.Errorf("%s: got %q, want %q", change, got, want)
 		}
-	}
-}
-
-func TestNextRepairAdvisesHelmValuesForTheChartsPolicy(t *testing.T) {
-	for change, want := range map[string]string{
-		`{}`: "(kubectl edit repairpolicy p)",
-		`repairPolicies: [{metadata: {annotations: {fettle.dev/chart-spec: "{}"}}}]`: "(in the Helm values, set repairPolicy.spec)",
-	} {
-		fleettest.InOrder(t, fleet.DescribeNextRepair(&fleettest.Cluster(t, fleettest.InQuarantine(change)...).RepairPolicies[0], "r", "", fleettest.Hints), want)
-	}
-}
-
-func TestNextRepair(t *testing.T) {
-	for change, want := range map[string][]string{
-		`{}`:                 {"RepairPolicy p will repair or quarantine it again,", "silence a GPULost --part 0000:10:00.0 --for"},
-		fleettest.RuleHalted: {"once the policy is resumed"},
-		`repairPolicies: [{spec: {mode: Approve}}]`:               {"will request another repair"},
-		`repairPolicies: [{spec: {mode: DryRun}}]`:                {"!RepairPolicy"},
-		`repairPolicies: [{spec: {rules: [{urgency: Planned}]}}]`: {"!RepairPolicy"},
-		`nodes: [{metadata: {labels: {pool: other}}}]`:            {"!RepairPolicy"},
-		`hosts: [{status: {health: {checks: []}}}]`:               {"!RepairPolicy"},
-	} {
-		fleettest.InOrder(t, fleettest.Cluster(t, fleettest.InQuarantine(change)...).NextRepair("a", fleettest.Hints), want...)
 	}
 }

@@ -33,8 +33,8 @@ func (s Safety) Word() string {
 	return strings.ToLower(string(s.Status))
 }
 
-// safetyOf returns what the controller reports for a quarantine or a hold.
-func safetyOf(m *fettlev1alpha1.Maintenance) Safety {
+// SafetyOf returns what the controller reports for a quarantine or a hold.
+func SafetyOf(m *fettlev1alpha1.Maintenance) Safety {
 	if maintenance.IsSafeToSwitchOff(m) { // the message of an earlier controller reads as a no
 		return Safety{metav1.ConditionTrue, maintenance.SafeMessage}
 	}
@@ -47,8 +47,8 @@ func safetyOf(m *fettlev1alpha1.Maintenance) Safety {
 // LeastSafe returns the worst answer of a node's quarantines or holds, of which there must be one.
 func LeastSafe(quarantines []*fettlev1alpha1.Maintenance) Safety {
 	order := []metav1.ConditionStatus{metav1.ConditionFalse, metav1.ConditionUnknown, metav1.ConditionTrue}
-	return safetyOf(slices.MinFunc(quarantines, func(a, b *fettlev1alpha1.Maintenance) int {
-		return slices.Index(order, safetyOf(a).Status) - slices.Index(order, safetyOf(b).Status)
+	return SafetyOf(slices.MinFunc(quarantines, func(a, b *fettlev1alpha1.Maintenance) int {
+		return slices.Index(order, SafetyOf(a).Status) - slices.Index(order, SafetyOf(b).Status)
 	}))
 }
 
@@ -89,4 +89,10 @@ func (o *Objects) isUnconfirmed(m *fettlev1alpha1.Maintenance) bool {
 		return true // the last leader has renewed it
 	}
 	return unconfirmed.Has(o.Watchdog.Annotations, m.Name)
+}
+
+// HasPodsLeft reports whether a quarantine or a hold is not safe to switch off because pods remain.
+func HasPodsLeft(m *fettlev1alpha1.Maintenance) bool {
+	c := apimeta.FindStatusCondition(m.Status.Conditions, fettlev1alpha1.MaintenanceSafeToSwitchOff)
+	return c != nil && c.Reason == maintenance.PodsRemain
 }

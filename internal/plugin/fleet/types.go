@@ -119,16 +119,6 @@ type Cause struct {
 	Nodes []string  `json:"nodes"`
 }
 
-// Action is a next step for the operator.
-type Action struct {
-	// Purpose tells what the command does, or what to do if there is no command.
-	Purpose string `json:"purpose"`
-	// Command is a line for a POSIX shell.
-	Command string `json:"command,omitempty"`
-	// Values is YAML for the place that Purpose names.
-	Values string `json:"values,omitempty"`
-}
-
 // Rollout is the progress of a NodeWright.
 type Rollout struct {
 	Name   string                    `json:"name"`

@@ -9,12 +9,8 @@ import (
 	"github.com/fettle-dev/fettle/internal/text"
 )
 
-const (
-	// FollowUpTime is how soon after the end of a fault another one on the same part counts as its continuation.
-	FollowUpTime = 10 * time.Minute
-	// maxShownWorkloads is one for each GPU of a common node.
-	maxShownWorkloads = 8
-)
+// maxShownWorkloads is one for each GPU of a common node.
+const maxShownWorkloads = 8
 
 // Workloads are the workloads that had a GPU during faults, oldest first.
 type Workloads []fettlev1alpha1.FaultWorkload

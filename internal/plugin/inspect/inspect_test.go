@@ -10,6 +10,7 @@ import (
 	"sigs.k8s.io/yaml"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/plugin/advice"
 	"github.com/fettle-dev/fettle/internal/plugin/fleet"
 	"github.com/fettle-dev/fettle/internal/plugin/session"
 	"github.com/fettle-dev/fettle/internal/plugin/status"
@@ -82,7 +83,7 @@ func TestPauseComesFirst(t *testing.T) {
 	if err := yaml.UnmarshalStrict([]byte(paused), o); err != nil {
 		t.Fatal(err)
 	}
-	status := status.Of(o, fleet.Hints{})
+	status := status.Of(o, advice.Hints{})
 	rollout, _ := o.Rollout("w")
 	for name, show := range map[string]func(*session.Session){
 		"status":  func(s *session.Session) { printStatus(s, &status) },
@@ -95,8 +96,8 @@ func TestPauseComesFirst(t *testing.T) {
 			t.Errorf("%s:\n%s", name, out)
 		}
 	}
-	node, _ := why.Node(o, "a", fleet.Hints{})
-	work, _ := why.NodeWright(o, "w", fleet.Hints{})
+	node, _ := why.Node(o, "a", advice.Hints{})
+	work, _ := why.NodeWright(o, "w", advice.Hints{})
 	for _, reason := range []string{status.Problems[0].Reason, node.Chain[0].Reason, work.Chain[0].Reason} {
 		if reason != "FleetPaused" {
 			t.Errorf("%s comes before the pause", reason)

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/plugin/advice"
 	"github.com/fettle-dev/fettle/internal/plugin/fleet"
 	"github.com/fettle-dev/fettle/internal/plugin/fleet/fleettest"
 	"github.com/fettle-dev/fettle/internal/plugin/history"
@@ -92,7 +93,7 @@ func TestWorkloadsArePrintedOnceAndAsText(t *testing.T) {
 func TestTicketOfAFailedGPUTest(t *testing.T) {
 	var out strings.Builder
 	s := session.New(session.DefaultProgram, strings.NewReader(""), &out, &out)
-	ticket := tickets.Of(fleettest.Cluster(t, fleettest.FailedGPUTest()...), "a", "", fleet.Hints{})
+	ticket := tickets.Of(fleettest.Cluster(t, fleettest.FailedGPUTest()...), "a", "", advice.Hints{})
 	printTicket(s, &ticket)
 	fleettest.InOrder(t, strings.Join(strings.Fields(out.String()), " "),
 		"Action: replace the GPU", "slot SXM4", "Serial: GPU-NOW", "Last GPU test: Failed at 2026-01-01T11:55:00Z: wrong data", "release a", "!reboot")

@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
+	"github.com/fettle-dev/fettle/internal/plugin/advice"
 	"github.com/fettle-dev/fettle/internal/plugin/fleet"
 	"github.com/fettle-dev/fettle/internal/plugin/session"
 	"github.com/fettle-dev/fettle/internal/plugin/why"
@@ -87,7 +88,7 @@ func loadNode(ctx context.Context, s *session.Session, loader *fleet.Loader, ver
 }
 
 // printValues prints an action if it has values. It does not wrap them, so that they can be pasted.
-func printValues(s *session.Session, a fleet.Action) {
+func printValues(s *session.Session, a advice.Action) {
 	if a.Values == "" {
 		return
 	}

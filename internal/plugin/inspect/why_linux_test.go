@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/fettle-dev/fettle/internal/plugin/fleet"
+	"github.com/fettle-dev/fettle/internal/plugin/advice"
 	"github.com/fettle-dev/fettle/internal/plugin/session"
 	"github.com/fettle-dev/fettle/internal/plugin/status"
 	"github.com/fettle-dev/fettle/internal/plugin/why"
@@ -26,7 +26,7 @@ func TestWhyAndStatusFitTheTerminal(t *testing.T) {
 				{Kind: "check", Name: "gpu-memory", Reason: "RowRemapFailed", Text: message + "\r\n\tat \x1b[2J" + message},
 				{Kind: "maintenance", Name: node, Text: "when the work is done, run: kubectl uncordon gpu-17"},
 			},
-			Actions: []fleet.Action{{Purpose: message}, {Purpose: "Let the drain evict them", Command: command}},
+			Actions: []advice.Action{{Purpose: message}, {Purpose: "Let the drain evict them", Command: command}},
 		})
 		printStatus(s, &status.Status{Problems: []status.Problem{{Subject: node, Reason: "RowRemapFailed", Message: message, Command: command}}})
 	}

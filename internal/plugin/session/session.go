@@ -19,6 +19,7 @@ import (
 	"k8s.io/client-go/rest"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/plugin/advice"
 	"github.com/fettle-dev/fettle/internal/plugin/fleet"
 	"github.com/fettle-dev/fettle/internal/text"
 )
@@ -145,8 +146,8 @@ func (s *Session) WarnAboutNamespace() {
 }
 
 // Hints returns the writer of commands for the user to run next. In output for programs, they have no comments.
-func (s *Session) Hints() fleet.Hints {
-	hints := fleet.Hints{Program: s.Program, Namespace: *s.flags.Namespace}
+func (s *Session) Hints() advice.Hints {
+	hints := advice.Hints{Program: s.Program, Namespace: *s.flags.Namespace}
 	if !s.Structured() {
 		hints.Lacks = s.lacks
 	}

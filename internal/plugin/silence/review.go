@@ -10,6 +10,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/decide/maintenance"
 	"github.com/fettle-dev/fettle/internal/decide/parts"
 	"github.com/fettle-dev/fettle/internal/decide/silences"
+	"github.com/fettle-dev/fettle/internal/plugin/advice"
 	"github.com/fettle-dev/fettle/internal/plugin/fleet"
 	"github.com/fettle-dev/fettle/internal/plugin/session"
 	"github.com/fettle-dev/fettle/internal/reasons"
@@ -115,7 +116,7 @@ func (e *effects) add(o *fleet.Objects, host *fettlev1alpha1.Host, added []fettl
 }
 
 // review returns the warnings for new Silences.
-func review(o *fleet.Objects, wanted []fettlev1alpha1.Silence, hints fleet.Hints) (warnings []string) {
+func review(o *fleet.Objects, wanted []fettlev1alpha1.Silence, hints advice.Hints) (warnings []string) {
 	var hosts []*fettlev1alpha1.Host
 	added := map[*fettlev1alpha1.Host][]fettlev1alpha1.SilencedFault{}
 	for i := range wanted {

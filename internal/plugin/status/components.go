@@ -6,6 +6,7 @@ import (
 
 	"k8s.io/utils/ptr"
 
+	"github.com/fettle-dev/fettle/internal/plugin/advice"
 	"github.com/fettle-dev/fettle/internal/plugin/fleet"
 )
 
@@ -16,7 +17,7 @@ const (
 )
 
 // ControllerProblem returns a problem if no controller is active. It reports nothing if the Leases may be unreadable.
-func ControllerProblem(o *fleet.Objects, hints fleet.Hints) *Problem {
+func ControllerProblem(o *fleet.Objects, hints advice.Hints) *Problem {
 	unread := o.Leader == nil && (len(o.Unread) > 0 || o.LeaderError != nil || o.Namespace == "")
 	if o.HasActiveController() || unread {
 		return nil

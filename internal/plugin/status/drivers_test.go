@@ -8,6 +8,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	"sigs.k8s.io/yaml"
 
+	"github.com/fettle-dev/fettle/internal/plugin/advice"
 	"github.com/fettle-dev/fettle/internal/plugin/fleet"
 	"github.com/fettle-dev/fettle/internal/plugin/fleet/fleettest"
 )
@@ -19,7 +20,7 @@ func TestValuesKeepTheTolerationsOfTheDriver(t *testing.T) {
 	if err := yaml.UnmarshalStrict([]byte(Of(o, fleettest.Hints).Warnings[0].Fix.Values), &values); err != nil {
 		t.Fatal(err)
 	}
-	if diff := cmp.Diff(append(spec.Tolerations, fleet.GPUToleration), values.DaemonSets.Tolerations[:3]); diff != "" {
+	if diff := cmp.Diff(append(spec.Tolerations, advice.GPUToleration), values.DaemonSets.Tolerations[:3]); diff != "" {
 		t.Error(diff)
 	}
 	spec.Tolerations = values.DaemonSets.Tolerations
@@ -32,7 +33,7 @@ func TestDriversOfTwoKernelsAreOneProblem(t *testing.T) {
 	o := fleettest.Cluster(t, fleettest.GPUDriver, fleettest.Tainted)
 	fleettest.InOrder(t, fleettest.AsJSON(t, Of(o, fleettest.Hints).Problems), "!daemonset") // the node has joined with the taint
 	o.OtherDaemonSets = append(o.OtherDaemonSets, fleettest.Cluster(t, fleettest.GPUDriver, fleettest.Misscheduled).OtherDaemonSets...)
-	if s := Of(o, fleettest.Hints); s.Problems[0].Reason != fleet.ReasonUpgradesStalled || len(s.Warnings) > 0 {
+	if s := Of(o, fleettest.Hints); s.Problems[0].Reason != advice.ReasonUpgradesStalled || len(s.Warnings) > 0 {
 		t.Errorf("got %v and the warnings %v", s.Problems, s.Warnings)
 	}
 }

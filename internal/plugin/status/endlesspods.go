@@ -12,6 +12,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/decide/eviction"
 	"github.com/fettle-dev/fettle/internal/decide/podstate"
 	"github.com/fettle-dev/fettle/internal/decide/ticket"
+	"github.com/fettle-dev/fettle/internal/plugin/advice"
 	"github.com/fettle-dev/fettle/internal/plugin/fleet"
 	"github.com/fettle-dev/fettle/internal/text"
 )
@@ -56,7 +57,7 @@ func findEndlessJobs(o *fleet.Objects, node string, w fleet.LongWait, budgets ev
 }
 
 // endlessPods returns the problems of the nodes whose work has waited for a day for pods that may never end.
-func endlessPods(o *fleet.Objects, hints fleet.Hints) (problems []Problem) {
+func endlessPods(o *fleet.Objects, hints advice.Hints) (problems []Problem) {
 	waits, budgets := o.LongWaits(), eviction.BudgetsIn(o.Budgets)
 	for _, node := range slices.Sorted(maps.Keys(waits)) {
 		w := waits[node]
@@ -74,7 +75,7 @@ func endlessPods(o *fleet.Objects, hints fleet.Hints) (problems []Problem) {
 }
 
 // aboutPods completes a problem. format takes the kind of work and the pods. The command stays if all pods are terminating already.
-func aboutPods(p Problem, w fleet.LongWait, pods []*corev1.Pod, format string, hints fleet.Hints) Problem {
+func aboutPods(p Problem, w fleet.LongWait, pods []*corev1.Pod, format string, hints advice.Hints) Problem {
 	const shown = 5
 	slices.SortFunc(pods, func(a, b *corev1.Pod) int { return cmp.Compare(fleet.QualifiedName(a), fleet.QualifiedName(b)) })
 	var names, running []string
@@ -85,7 +86,18 @@ func aboutPods(p Problem, w fleet.LongWait, pods []*corev1.Pod, format string, h
 		}
 	}
 	p.Since = w.Since
-	p.Message = fmt.Sprintf(format, w.Kind(), text.Some(names, shown))
+	p.Message = fmt.Sprintf(format, waitingWork(w), text.Some(names, shown))
 	p.Command = cmp.Or(hints.Evict(running...), p.Command)
 	return p
+}
+
+// waitingWork names the kind of work that waits.
+func waitingWork(w fleet.LongWait) string {
+	switch {
+	case w.Work == nil:
+		return "a rollout"
+	case w.Work.Spec.Repair == nil:
+		return "the request"
+	}
+	return "the repair"
 }

@@ -11,6 +11,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/plugin/advice"
 	"github.com/fettle-dev/fettle/internal/plugin/fleet"
 )
 
@@ -63,7 +64,7 @@ func TestAdviceForAStormLeavesRealFaultsAlone(t *testing.T) {
 				l.addTo(o)
 			}
 			var got []string
-			for _, command := range o.FleetSilences("Alarm", anyNode, fleet.Hints{Program: "fettle"}) {
+			for _, command := range advice.FleetSilences(o, "Alarm", anyNode, advice.Hints{Program: "fettle"}) {
 				target, _, _ := strings.Cut(strings.TrimPrefix(command, "fettle silence "), " --for")
 				got = append(got, target)
 			}
@@ -94,7 +95,7 @@ func TestAdviceForAStormSparesANodeThatAlreadyWaitsForItsPart(t *testing.T) {
 		o.Hosts[0].Status.Faults[0].Start = since
 		o.Nodes[0].Labels[corev1.LabelHostname] = tc.hostname
 		o.Nodes[0].Status.Conditions = []corev1.NodeCondition{{Type: fettlev1alpha1.ConditionQuarantined, Status: corev1.ConditionTrue, LastTransitionTime: since}}
-		if got := o.FleetSilences("Alarm", anyNode, fleet.Hints{}); len(got) != 1 || !strings.Contains(got[0], tc.want) {
+		if got := advice.FleetSilences(o, "Alarm", anyNode, advice.Hints{}); len(got) != 1 || !strings.Contains(got[0], tc.want) {
 			t.Errorf("%s: got %q, want %q", name, got, tc.want)
 		}
 	}

@@ -5,24 +5,25 @@ import (
 	"slices"
 
 	"github.com/fettle-dev/fettle/internal/decide/faults"
+	"github.com/fettle-dev/fettle/internal/plugin/advice"
 	"github.com/fettle-dev/fettle/internal/plugin/fleet"
 )
 
 // keptJobs returns one problem for each cause for which jobs stay on broken nodes. Its message is that of the first node.
-func keptJobs(o *fleet.Objects, hints fleet.Hints) (problems []Problem) {
+func keptJobs(o *fleet.Objects, hints advice.Hints) (problems []Problem) {
 	hosts := fleet.Index(o.Hosts)
 	history := fleet.History(o.Maintenances)
-	causes := map[string]fleet.KeptBy{}
+	causes := map[string]advice.KeptBy{}
 	for i := range o.Nodes {
 		node := &o.Nodes[i]
-		if why := o.WhyJobsStay(faults.Of(node, hosts[node.Name]), history[node.Name]); why != (fleet.KeptBy{}) {
+		if why := advice.WhyJobsStay(o, faults.Of(node, hosts[node.Name]), history[node.Name]); why != (advice.KeptBy{}) {
 			causes[node.Name] = why
 		}
 	}
-	problemOf := map[fleet.KeptBy]int{}
+	problemOf := map[advice.KeptBy]int{}
 	for _, node := range slices.Sorted(maps.Keys(causes)) {
 		why := causes[node]
-		kind := fleet.KeptBy{Reason: why.Reason, Policy: why.Policy}
+		kind := advice.KeptBy{Reason: why.Reason, Policy: why.Policy}
 		if at, known := problemOf[kind]; known {
 			p := &problems[at]
 			p.Nodes = append(p.Nodes, node)
@@ -30,10 +31,10 @@ func keptJobs(o *fleet.Objects, hints fleet.Hints) (problems []Problem) {
 			continue
 		}
 		problemOf[kind] = len(problems)
-		advice := why.Advice(node, hints)
-		p := aboutNodes([]string{node}, fleet.ReasonJobsKept, hints)
-		p.Message = advice.Purpose + ": " + why.Message
-		p.Command = advice.Command
+		next := why.Advice(node, hints)
+		p := aboutNodes([]string{node}, advice.ReasonJobsKept, hints)
+		p.Message = next.Purpose + ": " + why.Message
+		p.Command = next.Command
 		problems = append(problems, p)
 	}
 	return problems

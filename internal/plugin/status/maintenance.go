@@ -12,6 +12,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/decide/eviction"
 	"github.com/fettle-dev/fettle/internal/decide/maintenance"
 	"github.com/fettle-dev/fettle/internal/decide/planner"
+	"github.com/fettle-dev/fettle/internal/plugin/advice"
 	"github.com/fettle-dev/fettle/internal/plugin/fleet"
 )
 
@@ -32,7 +33,7 @@ func awaitsTurn(n *fleet.Node, m *fettlev1alpha1.Maintenance) bool {
 
 // maintenanceProblems returns one problem for each reason for which Maintenances do not proceed without a person. A quarantine is
 // a problem of its node, and a halt one of its policy.
-func (o *outage) maintenanceProblems(open []fleet.Maintenance, hints fleet.Hints) (problems []Problem) {
+func (o *outage) maintenanceProblems(open []fleet.Maintenance, hints advice.Hints) (problems []Problem) {
 	var reasons []string
 	stuck, busy := map[string][]*fleet.Maintenance{}, o.AnyInProgress()
 	for i := range open {
@@ -40,7 +41,7 @@ func (o *outage) maintenanceProblems(open []fleet.Maintenance, hints fleet.Hints
 		lacksBudget := m.WaitingFor == string(planner.BudgetSpent) && !busy && !o.explainsBudget
 		// A repair reboots past such pods, and a node that went down during the drain has an entry of its own.
 		stuckPods := m.WaitingFor == string(eviction.StuckTerminating) && m.Policy == "" && !o.isReportedDown(m.Node)
-		blocked := m.DrainAdvice() != "" || stuckPods
+		blocked := advice.ForDrain(m) != "" || stuckPods
 		if m.NeedsApproval() || blocked || o.FailsAfterHold(m) || lacksBudget {
 			if stuck[m.WaitingFor] = append(stuck[m.WaitingFor], m); len(stuck[m.WaitingFor]) == 1 {
 				reasons = append(reasons, m.WaitingFor)
@@ -67,7 +68,7 @@ func (o *outage) maintenanceProblems(open []fleet.Maintenance, hints fleet.Hints
 }
 
 // leftToOthers returns the problem of repairs whose nodes someone else had cordoned. They are sorted by node.
-func leftToOthers(repairs []*fleet.Maintenance, hints fleet.Hints) Problem {
+func leftToOthers(repairs []*fleet.Maintenance, hints advice.Hints) Problem {
 	nodes := make([]string, len(repairs))
 	for i, m := range repairs {
 		nodes[i] = m.Node
@@ -79,7 +80,7 @@ func leftToOthers(repairs []*fleet.Maintenance, hints fleet.Hints) Problem {
 }
 
 // finishingJobs returns an entry for each repair that lets the jobs on its node finish, unless the node is down.
-func (o *outage) finishingJobs(open []fleet.Maintenance, hints fleet.Hints) (entries []Problem) {
+func (o *outage) finishingJobs(open []fleet.Maintenance, hints advice.Hints) (entries []Problem) {
 	for i := range open {
 		if m := &open[i]; m.AwaitsJobs() && !o.down[m.Node] {
 			p := aboutNodes([]string{m.Node}, cmp.Or(m.FaultName(), m.WaitingFor), hints)
@@ -92,7 +93,7 @@ func (o *outage) finishingJobs(open []fleet.Maintenance, hints fleet.Hints) (ent
 }
 
 // haltedRequests returns one problem for each reason whose requests are halted.
-func haltedRequests(open []fleet.Maintenance, hints fleet.Hints) (problems []Problem) {
+func haltedRequests(open []fleet.Maintenance, hints advice.Hints) (problems []Problem) {
 	byReason := map[string][]*fleet.Maintenance{}
 	for i := range open {
 		if m := &open[i]; m.Policy == "" && m.WaitingFor == string(planner.Halted) {

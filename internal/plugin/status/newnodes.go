@@ -7,11 +7,12 @@ import (
 
 	"github.com/fettle-dev/fettle/internal/decide/newnodes"
 	"github.com/fettle-dev/fettle/internal/decide/nodemeta"
+	"github.com/fettle-dev/fettle/internal/plugin/advice"
 	"github.com/fettle-dev/fettle/internal/plugin/fleet"
 )
 
 // addStartups adds the problems for which Karpenter runs nodes without use.
-func addStartups(o *fleet.Objects, s *Status, hints fleet.Hints) {
+func addStartups(o *fleet.Objects, s *Status, hints advice.Hints) {
 	for i := range s.Rollouts {
 		s.Problems = append(s.Problems, firstWait(&s.Rollouts[i], fleet.MultipliesNodes, hints)...)
 	}
@@ -19,7 +20,7 @@ func addStartups(o *fleet.Objects, s *Status, hints fleet.Hints) {
 }
 
 // startupProblems returns an entry for each NodePool with new nodes that have failed.
-func startupProblems(o *fleet.Objects, hints fleet.Hints) (problems []Problem) {
+func startupProblems(o *fleet.Objects, hints advice.Hints) (problems []Problem) {
 	failed := map[string][]string{}
 	extra := map[string]int{}
 	stranding := map[string]int{}
@@ -43,7 +44,7 @@ func startupProblems(o *fleet.Objects, hints fleet.Hints) (problems []Problem) {
 		if stranding[pool] > 0 && extra[pool] >= newnodes.MaxExtra {
 			p.Message += fmt.Sprintf("The limit of %d replacements is reached, so the pods for %s stay pending. ", newnodes.MaxExtra, fleet.Count(stranding[pool], "node"))
 		}
-		p.Message += fleet.DeletionAdvice
+		p.Message += advice.AboutDeletion
 		problems = append(problems, p)
 	}
 	return problems

@@ -11,6 +11,7 @@ import (
 	"k8s.io/component-helpers/scheduling/corev1/nodeaffinity"
 
 	"github.com/fettle-dev/fettle/internal/decide/nodemeta"
+	"github.com/fettle-dev/fettle/internal/plugin/advice"
 	"github.com/fettle-dev/fettle/internal/plugin/fleet"
 )
 
@@ -38,7 +39,7 @@ const (
 )
 
 // addComponents adds the workloads that lack pods for another reason than the state of their nodes.
-func (o *outage) addComponents(s *Status, hints fleet.Hints) {
+func (o *outage) addComponents(s *Status, hints advice.Hints) {
 	nodes := fleet.Index(o.Nodes)
 	for _, c := range s.Components {
 		if c.Ready >= c.Desired {

@@ -7,11 +7,12 @@ import (
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/decide/ticket"
+	"github.com/fettle-dev/fettle/internal/plugin/advice"
 	"github.com/fettle-dev/fettle/internal/plugin/fleet"
 	"github.com/fettle-dev/fettle/internal/plugin/tickets"
 )
 
-func aboutNodes(names []string, reason string, hints fleet.Hints) Problem {
+func aboutNodes(names []string, reason string, hints advice.Hints) Problem {
 	p := Problem{Subject: "node " + names[0], Reason: reason, Nodes: names, Command: hints.Plugin("why", names[0])}
 	if len(names) > 1 {
 		p.Subject = fleet.Count(len(names), "node")
@@ -20,7 +21,7 @@ func aboutNodes(names []string, reason string, hints fleet.Hints) Problem {
 }
 
 // pointToTickets changes a problem of nodes if some of them have a ticket without a quarantine.
-func (p *Problem) pointToTickets(all []ticket.Ticket, hints fleet.Hints) {
+func (p *Problem) pointToTickets(all []ticket.Ticket, hints advice.Hints) {
 	var listed []string
 	noun := "dead node"
 	for _, t := range all {
@@ -55,7 +56,7 @@ type Problem struct {
 	// Command shows more, or helps.
 	Command string `json:"command,omitempty"`
 	// Fix has the values that end the problem.
-	Fix fleet.Action `json:"fix,omitzero"`
+	Fix advice.Action `json:"fix,omitzero"`
 	// SilenceCommands overrule a storm that is a false alarm, each on one kind of host. SilenceCommand is the first.
 	SilenceCommands []string `json:"silenceCommands,omitempty"`
 	SilenceCommand  string   `json:"silenceCommand,omitempty"`

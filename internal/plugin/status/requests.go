@@ -7,6 +7,7 @@ import (
 
 	"github.com/fettle-dev/fettle/internal/decide/maintenance"
 	"github.com/fettle-dev/fettle/internal/decide/requests"
+	"github.com/fettle-dev/fettle/internal/plugin/advice"
 	"github.com/fettle-dev/fettle/internal/plugin/fleet"
 	"github.com/fettle-dev/fettle/internal/text"
 )
@@ -22,7 +23,7 @@ func requestsOf(o *fleet.Objects) requests.Fleet {
 }
 
 // missedRequests returns one problem for the requests that have the same step, reason and cause.
-func missedRequests(o *fleet.Objects, hints fleet.Hints) (problems []Problem) {
+func missedRequests(o *fleet.Objects, hints advice.Hints) (problems []Problem) {
 	groups := map[string][]requests.Miss{}
 	for _, m := range requestsOf(o).Missed() {
 		key := fmt.Sprintln(m.Spec.Reason, m.Spec.Steps[0].Action(), m.Cause)

@@ -15,6 +15,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/decide/requests"
 	rolloutstatus "github.com/fettle-dev/fettle/internal/decide/status"
 	"github.com/fettle-dev/fettle/internal/decide/ticket"
+	"github.com/fettle-dev/fettle/internal/plugin/advice"
 	"github.com/fettle-dev/fettle/internal/plugin/fleet"
 	"github.com/fettle-dev/fettle/internal/plugin/tickets"
 	"github.com/fettle-dev/fettle/internal/reasons"
@@ -82,7 +83,7 @@ type Rule struct {
 }
 
 // Of summarizes the Parts. Its problems are ordered from causes to effects, and leave out the effects of nodes that are down.
-func Of(o *fleet.Objects, hints fleet.Hints) Status {
+func Of(o *fleet.Objects, hints advice.Hints) Status {
 	nodes := o.Summarize()
 	s := Status{
 		Pause: o.Pause(), Components: o.Components(), Leader: o.ActiveLeader(), AgentVersions: o.AgentVersions(), Budget: budget(o),
@@ -132,7 +133,7 @@ func rolloutsWithoutNodes(o *fleet.Objects) []fleet.Rollout {
 }
 
 // addFleet adds what stops work everywhere.
-func (o *outage) addFleet(s *Status, hints fleet.Hints) {
+func (o *outage) addFleet(s *Status, hints advice.Hints) {
 	if p := pauseProblem(o.Objects, hints); p != nil {
 		s.Problems = append(s.Problems, *p)
 	}
@@ -147,7 +148,7 @@ func (o *outage) addFleet(s *Status, hints fleet.Hints) {
 }
 
 // addRepairs adds what keeps faulty nodes from being repaired, and planned work from starting.
-func (o *outage) addRepairs(s *Status, hints fleet.Hints) {
+func (o *outage) addRepairs(s *Status, hints advice.Hints) {
 	for i := range s.RepairPolicies {
 		s.Problems = append(s.Problems, repairProblems(o.Objects, &s.RepairPolicies[i], hints)...)
 	}
@@ -170,7 +171,7 @@ func (o *outage) addRepairs(s *Status, hints fleet.Hints) {
 }
 
 // VerdictProblem reports a fleet state other than Normal, or returns nil.
-func VerdictProblem(o *fleet.Objects, hints fleet.Hints) *Problem {
+func VerdictProblem(o *fleet.Objects, hints advice.Hints) *Problem {
 	if o.Policy == nil || o.Policy.Status.Verdict == "" || o.Policy.Status.Verdict == string(breaker.Normal) {
 		return nil
 	}
@@ -182,7 +183,7 @@ func VerdictProblem(o *fleet.Objects, hints fleet.Hints) *Problem {
 }
 
 // addNodes adds one entry for each cause that nodes share.
-func addNodes(o *fleet.Objects, s *Status, nodes []fleet.Node, hints fleet.Hints) {
+func addNodes(o *fleet.Objects, s *Status, nodes []fleet.Node, hints advice.Hints) {
 	byName := fleet.Index(o.Nodes)
 	var faulty, queued []fleet.Node
 	maintenances := fleet.Index(o.Maintenances)
@@ -262,7 +263,7 @@ func addNodes(o *fleet.Objects, s *Status, nodes []fleet.Node, hints fleet.Hints
 }
 
 // downtimes returns one entry for each work that has nodes in planned downtime.
-func downtimes(nodes []fleet.Node, hints fleet.Hints) (entries []Problem) {
+func downtimes(nodes []fleet.Node, hints advice.Hints) (entries []Problem) {
 	var all []fleet.Downtime
 	var names [][]string
 	for i := range nodes {
@@ -301,7 +302,7 @@ func expectsAgent(o *fleet.Objects, node *corev1.Node) bool {
 	return len(o.DaemonSets) == 0 && node.Labels[corev1.LabelOSStable] != "windows"
 }
 
-func (o *outage) addRules(s *Status, hints fleet.Hints) {
+func (o *outage) addRules(s *Status, hints advice.Hints) {
 	for i := range o.Rules {
 		rule := &o.Rules[i]
 		r := Rule{Name: rule.Name, State: fleet.RuleApplying}
@@ -333,7 +334,7 @@ func (o *outage) addRules(s *Status, hints fleet.Hints) {
 }
 
 // firstWait returns an entry for the first wait of a rollout that matches.
-func firstWait(r *fleet.Rollout, matches func(fleet.Wait) bool, hints fleet.Hints) []Problem {
+func firstWait(r *fleet.Rollout, matches func(fleet.Wait) bool, hints advice.Hints) []Problem {
 	i := slices.IndexFunc(r.Waits, matches)
 	if i < 0 {
 		return nil
@@ -356,7 +357,7 @@ func firstWait(r *fleet.Rollout, matches func(fleet.Wait) bool, hints fleet.Hint
 const reasonNeverReported = fettlev1alpha1.ReasonHostNeverReported
 
 // pauseProblem reports a pause, because only a person ends it.
-func pauseProblem(o *fleet.Objects, hints fleet.Hints) *Problem {
+func pauseProblem(o *fleet.Objects, hints advice.Hints) *Problem {
 	if o.Pause() == nil {
 		return nil
 	}
@@ -376,7 +377,7 @@ func describeSafety(names []string, byNode map[string]fleet.Safety) string {
 }
 
 // addRacks adds a problem for each ticket of a rack. It returns the faulty nodes that need an entry of their own.
-func addRacks(s *Status, all []ticket.Ticket, faulty []fleet.Node, safety map[string]fleet.Safety, hints fleet.Hints) []fleet.Node {
+func addRacks(s *Status, all []ticket.Ticket, faulty []fleet.Node, safety map[string]fleet.Safety, hints advice.Hints) []fleet.Node {
 	covered := map[string]bool{}
 	for _, t := range all {
 		covered[t.Node] = t.OnlyInRack

@@ -12,15 +12,16 @@ import (
 	"github.com/fettle-dev/fettle/internal/decide/faults"
 	"github.com/fettle-dev/fettle/internal/decide/maintenance"
 	"github.com/fettle-dev/fettle/internal/decide/parts"
+	"github.com/fettle-dev/fettle/internal/plugin/advice"
 	"github.com/fettle-dev/fettle/internal/plugin/fleet"
 )
 
 // addDrivers adds a problem for a driver whose upgrades a taint has stalled, and a warning if one can, or if it can keep a
 // DRA driver off a node. An operator can have a DaemonSet for each kernel, so those with the same fix share an entry.
-func addDrivers(o *fleet.Objects, s *Status, hints fleet.Hints) {
+func addDrivers(o *fleet.Objects, s *Status, hints advice.Hints) {
 	var stalled, atRisk []Problem
 	for op, d := range o.Drivers() {
-		gap := o.TolerationGapOf(d, o.Nodes)
+		gap := advice.TolerationGapOf(o, d, o.Nodes)
 		p := Problem{Subject: "daemonset/" + d.Name, Fix: gap.Fix}
 		p.Reason, p.Message = gap.Describe(op)
 		if gap.StallsUpgrades() {
@@ -35,13 +36,13 @@ func addDrivers(o *fleet.Objects, s *Status, hints fleet.Hints) {
 		if !fleet.IsDRAPlugin(d) {
 			continue
 		}
-		if gap := o.TolerationGapOf(d, o.Nodes); len(gap.Possible) > 0 {
-			atRisk = append(atRisk, Problem{Subject: "daemonset/" + d.Name, Reason: fleet.ReasonTaintNotTolerated, Fix: gap.Fix,
+		if gap := advice.TolerationGapOf(o, d, o.Nodes); len(gap.Possible) > 0 {
+			atRisk = append(atRisk, Problem{Subject: "daemonset/" + d.Name, Reason: advice.ReasonTaintNotTolerated, Fix: gap.Fix,
 				Message: "an upgrade of the DRA driver removes it from tainted nodes, where pods with claims then cannot end; it does not tolerate " + strings.Join(gap.Possible, ", "),
 			})
 		}
 	}
-	shown := map[fleet.Action]bool{}
+	shown := map[advice.Action]bool{}
 	repeats := func(p Problem) bool {
 		repeated := shown[p.Fix]
 		shown[p.Fix] = true
@@ -52,7 +53,7 @@ func addDrivers(o *fleet.Objects, s *Status, hints fleet.Hints) {
 }
 
 // movedPartWarnings returns an entry for each part in the fleet that has failed on another node.
-func movedPartWarnings(o *fleet.Objects, hints fleet.Hints) (warnings []Problem) {
+func movedPartWarnings(o *fleet.Objects, hints advice.Hints) (warnings []Problem) {
 	failures := fleet.FailuresIn(o.Maintenances)
 	if len(failures) == 0 {
 		return nil
@@ -83,7 +84,7 @@ func stoppedComputeDomains(o *fleet.Objects, h faults.Health) *fettlev1alpha1.Ho
 }
 
 // shortages returns one problem for each reason for which nodes in service have long offered too few GPUs.
-func shortages(o *fleet.Objects, nodes []fleet.Node, hints fleet.Hints) (problems []Problem) {
+func shortages(o *fleet.Objects, nodes []fleet.Node, hints advice.Hints) (problems []Problem) {
 	byName := fleet.Index(o.Nodes)
 	hosts := fleet.Index(o.Hosts)
 	var short []fleet.Node
@@ -108,7 +109,7 @@ func shortages(o *fleet.Objects, nodes []fleet.Node, hints fleet.Hints) (problem
 }
 
 // addSilences adds the active silences, and warns of those that cannot work.
-func addSilences(o *fleet.Objects, status *Status, hints fleet.Hints) {
+func addSilences(o *fleet.Objects, status *Status, hints advice.Hints) {
 	for _, s := range o.MatchSilences(o.Silences) {
 		subject := "silence/" + s.Name
 		switch {

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/fettle-dev/fettle/internal/decide/calendar"
+	"github.com/fettle-dev/fettle/internal/plugin/advice"
 	"github.com/fettle-dev/fettle/internal/plugin/fleet"
 )
 
@@ -30,12 +31,12 @@ func Windows(o *fleet.Objects) (all []fleet.Window) {
 }
 
 // windowProblems returns a problem for each window that never opens.
-func windowProblems(o *fleet.Objects, hints fleet.Hints) (problems []Problem) {
+func windowProblems(o *fleet.Objects, hints advice.Hints) (problems []Problem) {
 	for i := 0; o.Policy != nil && i < len(o.Policy.Spec.Windows); i++ {
 		w := &o.Policy.Spec.Windows[i]
 		if err := calendar.Validate(w); err != nil {
 			problems = append(problems, Problem{
-				Subject: "window/" + w.Name, Reason: "Invalid", Message: err.Error(), Command: fleet.EditFleetPolicy(o.Policy, hints),
+				Subject: "window/" + w.Name, Reason: "Invalid", Message: err.Error(), Command: advice.EditFleetPolicy(o.Policy, hints),
 			})
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/plugin/advice"
 	"github.com/fettle-dev/fettle/internal/plugin/fleet"
 	"github.com/fettle-dev/fettle/internal/text"
 )
@@ -29,7 +30,7 @@ type workloadAtFault struct {
 
 // likelyCauses returns a warning for each workload that had the GPU at the same fault on several nodes. It ignores the pods that only
 // an agent has named, because a node could then accuse any workload.
-func likelyCauses(o *fleet.Objects, hints fleet.Hints) (warnings []Problem) {
+func likelyCauses(o *fleet.Objects, hints advice.Hints) (warnings []Problem) {
 	for key, byNode := range workloadOnsets(o) {
 		if len(byNode) < causeNodes {
 			continue

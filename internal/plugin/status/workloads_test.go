@@ -9,6 +9,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/plugin/advice"
 	"github.com/fettle-dev/fettle/internal/plugin/fleet"
 	"github.com/fettle-dev/fettle/internal/plugin/fleet/fleettest"
 )
@@ -54,7 +55,7 @@ func TestStatusNamesTheLikelyCause(t *testing.T) {
 			}
 			o.Hosts = append(o.Hosts, host)
 		}
-		s := Of(o, fleet.Hints{})
+		s := Of(o, advice.Hints{})
 		got := ""
 		for _, w := range s.Warnings {
 			got += w.Message

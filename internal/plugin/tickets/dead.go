@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/fettle-dev/fettle/internal/decide/ticket"
+	"github.com/fettle-dev/fettle/internal/plugin/advice"
 	"github.com/fettle-dev/fettle/internal/plugin/fleet"
 )
 
@@ -19,7 +20,7 @@ func (t *Ticket) addDeath(since time.Time) {
 }
 
 // Command prints the ticket of one node, or lists those of several.
-func Command(nodes []string, hints fleet.Hints) string {
+func Command(nodes []string, hints advice.Hints) string {
 	if len(nodes) == 1 {
 		return hints.Plugin("ticket", nodes[0])
 	}

@@ -7,6 +7,7 @@ import (
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/decide/maintenance"
+	"github.com/fettle-dev/fettle/internal/plugin/advice"
 	"github.com/fettle-dev/fettle/internal/plugin/fleet"
 	"github.com/fettle-dev/fettle/internal/text"
 )
@@ -58,7 +59,7 @@ func heldNodes(o *fleet.Objects, listed map[string]bool) (names []string) {
 }
 
 // ticketsOfHolds returns the tickets of the heldNodes, the longest wait first.
-func ticketsOfHolds(o *fleet.Objects, listed map[string]bool, hints fleet.Hints) (held []Ticket) {
+func ticketsOfHolds(o *fleet.Objects, listed map[string]bool, hints advice.Hints) (held []Ticket) {
 	for _, node := range heldNodes(o, listed) {
 		held = append(held, Of(o, node, "", hints))
 	}

@@ -7,6 +7,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/decide/faults"
 	"github.com/fettle-dev/fettle/internal/decide/parts"
 	"github.com/fettle-dev/fettle/internal/decide/ticket"
+	"github.com/fettle-dev/fettle/internal/plugin/advice"
 	"github.com/fettle-dev/fettle/internal/plugin/fleet"
 )
 
@@ -35,7 +36,7 @@ func (t *Ticket) addListed(o *fleet.Objects, listed ticket.Ticket, health faults
 		t.FaultySince = listed.Since
 	default:
 		t.FaultySince = listed.Since
-		if treated := fleet.TreatmentOf(history); treated.MayWaitInVain(listed.Reason) || treated.SparesJobs {
+		if treated := advice.TreatmentOf(history); treated.MayWaitInVain(listed.Reason) || treated.SparesJobs {
 			t.WaitsFor = awaitsPods
 		}
 		t.addOpen(ticket.Lasting(health, history, o.Now), health)

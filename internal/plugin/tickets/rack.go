@@ -14,6 +14,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/decide/maintenance"
 	"github.com/fettle-dev/fettle/internal/decide/racks"
 	"github.com/fettle-dev/fettle/internal/decide/ticket"
+	"github.com/fettle-dev/fettle/internal/plugin/advice"
 	"github.com/fettle-dev/fettle/internal/plugin/fleet"
 )
 
@@ -79,7 +80,7 @@ func Count(o *fleet.Objects) int {
 }
 
 // RackTicketOf returns the ticket of a rack that includes a node, or nil. o must have all nodes.
-func RackTicketOf(o *fleet.Objects, node string, hints fleet.Hints) *RackTicket {
+func RackTicketOf(o *fleet.Objects, node string, hints advice.Hints) *RackTicket {
 	for _, t := range ListTickets(o) {
 		if t.Node == node && t.Rack != nil {
 			return rackTicket(o, t.Rack, hints)
@@ -88,7 +89,7 @@ func RackTicketOf(o *fleet.Objects, node string, hints fleet.Hints) *RackTicket 
 	return nil
 }
 
-func rackTicket(o *fleet.Objects, rack *ticket.Rack, hints fleet.Hints) *RackTicket {
+func rackTicket(o *fleet.Objects, rack *ticket.Rack, hints advice.Hints) *RackTicket {
 	r := &RackTicket{
 		Name: rack.Name, Since: rack.Since, Reasons: rack.Reasons,
 		Action: "check what the nodes share before you replace a part of one: the rack's switches, cables, power and cooling",

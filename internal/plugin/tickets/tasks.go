@@ -8,6 +8,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/decide/faults"
 	"github.com/fettle-dev/fettle/internal/decide/maintenance"
 	"github.com/fettle-dev/fettle/internal/decide/ticket"
+	"github.com/fettle-dev/fettle/internal/plugin/advice"
 	"github.com/fettle-dev/fettle/internal/plugin/fleet"
 	"github.com/fettle-dev/fettle/internal/plugin/roles"
 	"github.com/fettle-dev/fettle/internal/reasons"
@@ -24,9 +25,9 @@ type Task struct {
 
 // addTasks adds the advice. subjects are the Maintenances that the ticket is about.
 func (t *Ticket) addTasks(history, subjects []*fettlev1alpha1.Maintenance) {
-	treated := fleet.TreatmentOf(history)
+	treated := advice.TreatmentOf(history)
 	for _, m := range fleet.Where(subjects, endedWithNode) {
-		treated.Failed = append(treated.Failed, fleet.FailedSteps(m)...)
+		treated.Failed = append(treated.Failed, advice.FailedSteps(m)...)
 	}
 	for i, in := range t.Faults {
 		if len(in.Checks) > 0 {
@@ -96,8 +97,8 @@ func oncePerPart(faults []OpenFault) (kept []OpenFault) {
 }
 
 // addFaultCommands adds the commands that end the faults which the node reports now.
-func (t *Ticket) addFaultCommands(health faults.Health, history []*fettlev1alpha1.Maintenance, hints fleet.Hints) {
-	for _, f := range fleet.Silenceable(health, history) {
+func (t *Ticket) addFaultCommands(health faults.Health, history []*fettlev1alpha1.Maintenance, hints advice.Hints) {
+	for _, f := range advice.Silenceable(health, history) {
 		t.SilenceCommands = append(t.SilenceCommands, hints.Silence([]string{t.Node}, f.Reason, f.Part))
 	}
 	if !health.Reporting {
@@ -110,11 +111,11 @@ func (t *Ticket) addFaultCommands(health faults.Health, history []*fettlev1alpha
 		need = roles.Need{}
 	}
 	for _, c := range health.Checks {
-		when, args := fleet.AgentCommandFor(&c)
-		command := hints.WithRole(need, fleet.ShellLine(string(reasons.Agent), args))
-		known := slices.ContainsFunc(t.AgentCommands, func(a fleet.Action) bool { return a.Command == command })
+		when, args := advice.AgentCommandFor(&c)
+		command := hints.WithRole(need, advice.ShellLine(string(reasons.Agent), args))
+		known := slices.ContainsFunc(t.AgentCommands, func(a advice.Action) bool { return a.Command == command })
 		if len(args) > 0 && builtin.StopsJobs(c) && !known {
-			t.AgentCommands = append(t.AgentCommands, fleet.Action{Purpose: text.Join(", ", "For "+c.Reason+": "+when, where), Command: command})
+			t.AgentCommands = append(t.AgentCommands, advice.Action{Purpose: text.Join(", ", "For "+c.Reason+": "+when, where), Command: command})
 		}
 	}
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/decide/parts"
 	"github.com/fettle-dev/fettle/internal/decide/repair"
 	"github.com/fettle-dev/fettle/internal/decide/ticket"
+	"github.com/fettle-dev/fettle/internal/plugin/advice"
 	"github.com/fettle-dev/fettle/internal/plugin/fleet"
 	"github.com/fettle-dev/fettle/internal/reasons/builtin"
 )
@@ -95,7 +96,7 @@ type Ticket struct {
 	// SilenceCommands overrule each fault that the node reports, for a false alarm.
 	SilenceCommands []string `json:"silenceCommands,omitempty"`
 	// AgentCommands run on the node.
-	AgentCommands []fleet.Action `json:"agentCommands,omitempty"`
+	AgentCommands []advice.Action `json:"agentCommands,omitempty"`
 	// AutoRelease is true if replacing the faulty parts starts the verification without ReturnCommand.
 	AutoRelease bool `json:"autoRelease,omitempty"`
 
@@ -175,7 +176,7 @@ func (l Listing) OpenNodes() (names []string) {
 }
 
 // List returns the work for technicians.
-func List(o *fleet.Objects, hints fleet.Hints) Listing {
+func List(o *fleet.Objects, hints advice.Hints) Listing {
 	all := Listing{Tickets: []Ticket{}, OnHold: []Ticket{}, NotQuarantined: []string{}}
 	listed := map[string]bool{}
 	for _, t := range ticket.OnePerRack(ListTickets(o)) {
@@ -213,7 +214,7 @@ func HasHardwareFault(node *corev1.Node) bool {
 }
 
 // Of returns the ticket of a node name. If only is not empty, it is about the Maintenance of that name.
-func Of(o *fleet.Objects, node, only string, hints fleet.Hints) Ticket {
+func Of(o *fleet.Objects, node, only string, hints advice.Hints) Ticket {
 	t := Ticket{
 		Node: node, Time: o.Now.UTC().Truncate(time.Second), State: Deleted, Faults: []Incident{}, EarlierFaults: []Incident{},
 		SafeToSwitchOff: fleet.Safety{Status: metav1.ConditionUnknown, Message: "the Node was deleted, so the cluster does not show what runs on the host"},
@@ -388,7 +389,7 @@ func addCurrent(o *fleet.Objects, t *Ticket, health faults.Health, history []*fe
 }
 
 // addHandover adds whether a technician can start, and how the node returns.
-func addHandover(o *fleet.Objects, t *Ticket, node *corev1.Node, history []*fettlev1alpha1.Maintenance, hints fleet.Hints) {
+func addHandover(o *fleet.Objects, t *Ticket, node *corev1.Node, history []*fettlev1alpha1.Maintenance, hints advice.Hints) {
 	quarantines := fleet.QuarantinesOf(node, history)
 	active := fleet.Where(history, (*fettlev1alpha1.Maintenance).Active)
 	working := fleet.ClosedWhileWaiting(node, history)

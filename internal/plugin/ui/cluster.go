@@ -10,6 +10,7 @@ import (
 	"k8s.io/apimachinery/pkg/labels"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	"github.com/fettle-dev/fettle/internal/plugin/advice"
 	"github.com/fettle-dev/fettle/internal/plugin/fleet"
 	"github.com/fettle-dev/fettle/internal/plugin/session"
 )
@@ -21,7 +22,7 @@ const minInterval = 500 * time.Millisecond
 type cluster struct {
 	api    client.WithWatch
 	loader *fleet.Loader
-	hints  fleet.Hints
+	hints  advice.Hints
 	// explain turns an error into one line with the next step.
 	explain func(context.Context, error) string
 }

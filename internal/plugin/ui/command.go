@@ -20,6 +20,7 @@ import (
 	"github.com/spf13/cobra"
 	"k8s.io/apimachinery/pkg/util/validation"
 
+	"github.com/fettle-dev/fettle/internal/plugin/advice"
 	"github.com/fettle-dev/fettle/internal/plugin/fleet"
 	"github.com/fettle-dev/fettle/internal/plugin/session"
 )
@@ -107,7 +108,7 @@ func run(ctx context.Context, s *session.Session, port uint16, groupBy string) e
 
 // pinned returns hints that name the context. The page can stay open while the user switches the current context, and a
 // copied command must not change another cluster.
-func pinned(hints fleet.Hints, contextName string) fleet.Hints {
+func pinned(hints advice.Hints, contextName string) advice.Hints {
 	if contextName != "" && !slices.ContainsFunc(hints.Flags, func(flag string) bool { return strings.HasPrefix(flag, "--context=") }) {
 		hints.Flags = append(hints.Flags, "--context="+contextName)
 	}

@@ -15,6 +15,7 @@ import (
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/plugin/advice"
 	"github.com/fettle-dev/fettle/internal/plugin/fleet"
 	"github.com/fettle-dev/fettle/internal/plugin/roles"
 )
@@ -24,7 +25,7 @@ const (
 	testToken = "SECRET"
 )
 
-var testHints = fleet.Hints{Program: "kubectl fettle", Flags: []string{"--context=simulated"}, Lacks: func(need roles.Need) bool {
+var testHints = advice.Hints{Program: "kubectl fettle", Flags: []string{"--context=simulated"}, Lacks: func(need roles.Need) bool {
 	return need.Role != roles.Technician && need.Role != roles.Viewer
 }}
 

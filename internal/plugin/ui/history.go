@@ -24,7 +24,7 @@ const (
 	maxBars     = 200
 )
 
-// historyView is the message of the history's stream. assets/history.js draws it. All its numbers are those of fleet.Retrospective.
+// historyView is the message of the history's stream. assets/history.js draws it. All its numbers are those of history.Retrospective.
 type historyView struct {
 	// From is the start of the period. It is only exact to the minute, so that the message does not change every second.
 	From          time.Time `json:"from"`

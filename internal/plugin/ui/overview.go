@@ -6,6 +6,7 @@ import (
 	"time"
 
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/plugin/advice"
 	"github.com/fettle-dev/fettle/internal/plugin/fleet"
 	"github.com/fettle-dev/fettle/internal/plugin/status"
 	"github.com/fettle-dev/fettle/internal/plugin/tickets"
@@ -21,7 +22,7 @@ const (
 // snapshot is the cluster at one moment. Its views are computed when a browser first asks for them, and shared.
 type snapshot struct {
 	objects  *fleet.Objects
-	hints    fleet.Hints
+	hints    advice.Hints
 	omitted  omissions
 	nodes    func() []fleet.Node
 	overview func() overview
@@ -34,7 +35,7 @@ type snapshot struct {
 }
 
 // newSnapshot returns a snapshot of the objects. stale is why they are out of date, if they are.
-func newSnapshot(o *fleet.Objects, hints fleet.Hints, stale string, omitted ...topic) *snapshot {
+func newSnapshot(o *fleet.Objects, hints advice.Hints, stale string, omitted ...topic) *snapshot {
 	s := &snapshot{objects: o, hints: hints, omitted: omitted, nodes: sync.OnceValue(o.Summarize)}
 	s.tickets = sync.OnceValue(s.listTickets)
 	s.planned = sync.OnceValue(s.listPlanned)
@@ -133,8 +134,8 @@ func (s *snapshot) problems(all []status.Problem) (problems []problem) {
 // rollout adds the commands that help to a rollout, and has only its first nodes.
 type rollout struct {
 	fleet.Rollout
-	MoreNodes int            `json:"moreNodes,omitempty"`
-	Actions   []fleet.Action `json:"actions,omitempty"`
+	MoreNodes int             `json:"moreNodes,omitempty"`
+	Actions   []advice.Action `json:"actions,omitempty"`
 }
 
 // rollouts returns the stopped rollouts first, and the finished ones last.
@@ -150,9 +151,9 @@ func (s *snapshot) rollouts(all []fleet.Rollout) []rollout {
 		}
 		why, _ := why.NodeWright(s.objects, r.Name, s.hints)
 		follow := s.hints.Plugin("rollout", "status", r.Name, "--watch") // the page does that already
-		view.Actions = slices.DeleteFunc(why.Actions, func(a fleet.Action) bool { return a.Command == follow })
+		view.Actions = slices.DeleteFunc(why.Actions, func(a advice.Action) bool { return a.Command == follow })
 		if r.Status == nodewrightv1alpha1.StatusInProgress {
-			view.Actions = append(view.Actions, fleet.Action{Purpose: "Start no further work", Command: s.hints.Plugin("pause", r.Name)})
+			view.Actions = append(view.Actions, advice.Action{Purpose: "Start no further work", Command: s.hints.Plugin("pause", r.Name)})
 		}
 		if r.Halted || r.Stuck {
 			stopped = append(stopped, view)

@@ -1,6 +1,7 @@
 package ui
 
 import (
+	"github.com/fettle-dev/fettle/internal/plugin/advice"
 	"github.com/fettle-dev/fettle/internal/plugin/fleet"
 	"github.com/fettle-dev/fettle/internal/text"
 )
@@ -10,11 +11,11 @@ type silence struct {
 	Name  string `json:"name"`
 	Fault string `json:"fault"`
 	// Node is set if Target is one node.
-	Node    string         `json:"node,omitempty"`
-	Target  string         `json:"target"`
-	Message string         `json:"message"`
-	Reach   string         `json:"reach"`
-	Actions []fleet.Action `json:"actions"`
+	Node    string          `json:"node,omitempty"`
+	Target  string          `json:"target"`
+	Message string          `json:"message"`
+	Reach   string          `json:"reach"`
+	Actions []advice.Action `json:"actions"`
 }
 
 func (s *snapshot) silences(all []fleet.Silence) (shown []silence) {
@@ -22,7 +23,7 @@ func (s *snapshot) silences(all []fleet.Silence) (shown []silence) {
 		one := &all[i]
 		shown = append(shown, silence{
 			Name: one.Name, Fault: one.Fault(), Node: one.NodeName, Target: one.Target(), Message: "Silenced " + one.Terms(), Reach: "Matches " + one.Reach(),
-			Actions: []fleet.Action{{Purpose: "Let the fault count again", Command: s.hints.Plugin("silence", "end", one.Name)}},
+			Actions: []advice.Action{{Purpose: "Let the fault count again", Command: s.hints.Plugin("silence", "end", one.Name)}},
 		})
 	}
 	return shown

@@ -10,6 +10,7 @@ import (
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/decide/racks"
+	"github.com/fettle-dev/fettle/internal/plugin/advice"
 	"github.com/fettle-dev/fettle/internal/plugin/fleet"
 )
 
@@ -106,9 +107,9 @@ func TestDetailsIgnoreAnEarlierNodeOfTheSameName(t *testing.T) {
 }
 
 func TestCommandsNameTheContext(t *testing.T) {
-	equal(t, "the current context", pinned(fleet.Hints{Program: "p"}, "a b").Plugin("why"), "p why '--context=a b'")
-	equal(t, "the flag", pinned(fleet.Hints{Program: "p", Flags: []string{"--context=a"}}, "a").Plugin("why"), "p why --context=a")
-	equal(t, "no context", pinned(fleet.Hints{Program: "p"}, "").Plugin("why"), "p why")
+	equal(t, "the current context", pinned(advice.Hints{Program: "p"}, "a b").Plugin("why"), "p why '--context=a b'")
+	equal(t, "the flag", pinned(advice.Hints{Program: "p", Flags: []string{"--context=a"}}, "a").Plugin("why"), "p why --context=a")
+	equal(t, "no context", pinned(advice.Hints{Program: "p"}, "").Plugin("why"), "p why")
 }
 
 func TestHeadlineNamesTheWorstProblem(t *testing.T) {

@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/fettle-dev/fettle/internal/plugin/fleet"
+	"github.com/fettle-dev/fettle/internal/plugin/advice"
 )
 
 // maxCommands is the number of commands in an explanation: the best one and two others.
@@ -40,7 +40,7 @@ const (
 
 // candidate is an action that an explanation may show.
 type candidate struct {
-	fleet.Action
+	advice.Action
 	rank rank
 }
 
@@ -50,34 +50,34 @@ func (e *explainer) act(purpose, command string) { e.offer(rankFix, purpose, com
 // offer adds a candidate, unless it has no purpose.
 func (e *explainer) offer(r rank, purpose, command string) {
 	if purpose != "" {
-		e.offerAction(r, fleet.Action{Purpose: purpose, Command: command})
+		e.offerAction(r, advice.Action{Purpose: purpose, Command: command})
 	}
 }
 
-func (e *explainer) offerAction(r rank, a fleet.Action) {
+func (e *explainer) offerAction(r rank, a advice.Action) {
 	e.candidates = append(e.candidates, candidate{a, r})
 }
 
 // bestActions returns the advice that has no command, and then the best commands. Of the candidates with one purpose, only the
 // first counts, because pods and nodes usually fail alike.
-func bestActions(candidates []candidate) []fleet.Action {
-	advice := []fleet.Action{}
-	var commands, further, overrule []fleet.Action
+func bestActions(candidates []candidate) []advice.Action {
+	steps := []advice.Action{}
+	var commands, further, overrule []advice.Action
 	for _, c := range slices.SortedStableFunc(slices.Values(candidates), func(a, b candidate) int { return cmp.Compare(a.rank, b.rank) }) {
-		repeats := func(a fleet.Action) bool { return a.Purpose == c.Purpose || a.Command == c.Command }
+		repeats := func(a advice.Action) bool { return a.Purpose == c.Purpose || a.Command == c.Command }
 		switch {
 		case c.rank == rankOverrule:
 			overrule = append(overrule, c.Action)
-		case slices.Contains(advice, c.Action), slices.Contains(further, c.Action):
+		case slices.Contains(steps, c.Action), slices.Contains(further, c.Action):
 		case c.rank >= rankFreePods:
 			further = append(further, c.Action)
 		case c.Command == "":
-			advice = append(advice, c.Action)
+			steps = append(steps, c.Action)
 		case !slices.ContainsFunc(commands, repeats):
 			commands = append(commands, c.Action)
 		}
 	}
-	advice = append(advice, commands[:min(len(commands), maxCommands)]...)
-	advice = append(advice, further...)
-	return append(advice, overrule[:min(len(overrule), 1)]...)
+	steps = append(steps, commands[:min(len(commands), maxCommands)]...)
+	steps = append(steps, further...)
+	return append(steps, overrule[:min(len(overrule), 1)]...)
 }

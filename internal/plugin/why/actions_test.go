@@ -7,7 +7,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/fettle-dev/fettle/internal/plugin/fleet"
+	"github.com/fettle-dev/fettle/internal/plugin/advice"
 	"github.com/fettle-dev/fettle/internal/plugin/fleet/fleettest"
 	"github.com/fettle-dev/fettle/internal/reasons/builtin"
 )
@@ -29,7 +29,7 @@ func checkedCommands(t *testing.T, x *Explanation) (commands []string) {
 	t.Helper()
 	prose := Explanation{Chain: x.Chain}
 	for _, a := range x.Actions {
-		prose.Actions = append(prose.Actions, fleet.Action{Purpose: a.Purpose})
+		prose.Actions = append(prose.Actions, advice.Action{Purpose: a.Purpose})
 		if a.Command == "" {
 			continue
 		}

@@ -11,6 +11,7 @@ import (
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/decide/maintenance"
 	"github.com/fettle-dev/fettle/internal/decide/parts"
+	"github.com/fettle-dev/fettle/internal/plugin/advice"
 	"github.com/fettle-dev/fettle/internal/plugin/fleet"
 	"github.com/fettle-dev/fettle/internal/plugin/tickets"
 	"github.com/fettle-dev/fettle/internal/reasons"
@@ -40,7 +41,7 @@ type Finding struct {
 
 // BriefOf returns the brief of a node, from its summary and its explanation.
 func BriefOf(o *fleet.Objects, n *fleet.Node, why *Explanation) Brief {
-	ticket := tickets.Of(o, n.Name, "", fleet.Hints{})
+	ticket := tickets.Of(o, n.Name, "", advice.Hints{})
 	findings := slices.Concat(repairFindings(&ticket), checkFindings(o, n.Name), linkFindings(n, why))
 	var b Brief
 	for _, f := range findings {
@@ -201,7 +202,7 @@ func progress(o *fleet.Objects, n *fleet.Node, why *Explanation, t *tickets.Tick
 	add("Policy", first("repair"))
 	add("Jobs", first("jobs"))
 	add("Cannot move", why.strandedPods())
-	if i := slices.IndexFunc(why.Chain, func(l Link) bool { return l.Reason == fleet.ReasonUpgradesStalled }); i >= 0 {
+	if i := slices.IndexFunc(why.Chain, func(l Link) bool { return l.Reason == advice.ReasonUpgradesStalled }); i >= 0 {
 		add("Driver", why.Chain[i].Text)
 	}
 	add("GPU test", first(linkGPUTest))

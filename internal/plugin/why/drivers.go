@@ -8,8 +8,12 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/plugin/advice"
 	"github.com/fettle-dev/fettle/internal/plugin/fleet"
 )
+
+// daemonSetLink is the kind of the links about drivers and device plugins.
+const daemonSetLink = "daemonset"
 
 // explainDrivers explains the tolerations that the node's drivers lack. If the node waits for an upgrade, all nodes count.
 func (e *nodeExplainer) explainDrivers() {
@@ -19,27 +23,27 @@ func (e *nodeExplainer) explainDrivers() {
 		if waits {
 			nodes = slices.Concat(e.Nodes, e.OtherNodes)
 		}
-		gap := e.TolerationGapOf(d, nodes)
+		gap := advice.TolerationGapOf(e.Objects, d, nodes)
 		reason, message := gap.Describe(op)
 		switch {
 		case waits && gap.StallsUpgrades():
-			e.link(fleet.DaemonSetLink, fleet.QualifiedName(d), reason, "%s\nthe upgrade of this node stays at %s", message, e.node.Labels[op.StateLabel])
+			e.link(daemonSetLink, fleet.QualifiedName(d), reason, "%s\nthe upgrade of this node stays at %s", message, e.node.Labels[op.StateLabel])
 			e.offerAction(rankUrgent, gap.Fix)
 		case waits:
-			e.link(fleet.DaemonSetLink, fleet.QualifiedName(d), fleet.ReasonUpgradesStalled,
+			e.link(daemonSetLink, fleet.QualifiedName(d), advice.ReasonUpgradesStalled,
 				"the %s can upgrade no node while its driver runs on a node that is not Ready, or has a taint that it does not tolerate; no taint of Fettle is the cause", op.Name)
 			e.act("Find the node that stops the driver upgrades", e.hints.Kubectl("get", "nodes", "-o", "custom-columns=NAME:.metadata.name,TAINTS:.spec.taints[*].key"))
 		case len(gap.Possible) > 0:
 			if len(gap.Tainted) > 0 {
 				message += "\nno new pod of the driver can start on this node"
 			}
-			e.link(fleet.DaemonSetLink, fleet.QualifiedName(d), reason, "%s", message)
+			e.link(daemonSetLink, fleet.QualifiedName(d), reason, "%s", message)
 			e.offerAction(rankPrevent, gap.Fix)
 		}
 	}
 	for _, op := range fleet.DriverOperators {
 		if e.OtherDaemonSetsForbidden && op.IsAwaitedBy(e.node) {
-			e.link(fleet.DaemonSetLink, "", "", "a taint on any node can stop the %s's driver upgrade; to check that, you need permission to list DaemonSets in all namespaces", op.Name)
+			e.link(daemonSetLink, "", "", "a taint on any node can stop the %s's driver upgrade; to check that, you need permission to list DaemonSets in all namespaces", op.Name)
 		}
 	}
 }
@@ -64,8 +68,8 @@ func (e *nodeExplainer) explainPlugins() {
 		default:
 			continue
 		}
-		if gap := e.TolerationGapOf(d, []corev1.Node{*e.node}); len(gap.Tainted) > 0 {
-			e.link(fleet.DaemonSetLink, fleet.QualifiedName(d), fleet.ReasonTaintNotTolerated,
+		if gap := advice.TolerationGapOf(e.Objects, d, []corev1.Node{*e.node}); len(gap.Tainted) > 0 {
+			e.link(daemonSetLink, fleet.QualifiedName(d), advice.ReasonTaintNotTolerated,
 				"no new pod of the %s can start on this node, because it does not tolerate %s", plugin, strings.Join(gap.Present, ", "))
 			e.offerAction(rankPrevent, gap.Fix)
 		}

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/fettle-dev/fettle/internal/plugin/fleet"
+	"github.com/fettle-dev/fettle/internal/plugin/advice"
 	"github.com/fettle-dev/fettle/internal/plugin/fleet/fleettest"
 	"github.com/fettle-dev/fettle/internal/plugin/status"
 )
@@ -58,11 +58,11 @@ func TestWhyExplainsWhatATaintStops(t *testing.T) {
 	noPlugin := fleettest.FailingCheck("gpu-device-plugin", "DevicePluginMissing")
 	for name, test := range map[string]struct{ changes, want texts }{
 		"repair behind a taint elsewhere": {texts{fleettest.GPUDriver, fleettest.Misscheduled, fleettest.Upgrading, fleettest.OtherTainted, fleettest.Requested, fleettest.WaitsWith("Waiting", "OtherController", "")},
-			texts{"OtherController", fleet.ReasonUpgradesStalled, "example.com/net on node b", "pod-restart-required", "Helm values"}},
+			texts{"OtherController", advice.ReasonUpgradesStalled, "example.com/net on node b", "pod-restart-required", "Helm values"}},
 		"taint under another DaemonSet": {texts{fleettest.GPUDriver, fleettest.Misscheduled, fleettest.Upgrading, fleettest.OtherTainted, `nodes: [{metadata: {labels: {pool: other}}}]`}, texts{"on node b"}},
-		"taint on this node":            {texts{fleettest.GPUDriver, fleettest.Misscheduled, fleettest.Tainted}, texts{fleet.ReasonUpgradesStalled, "on node a", "no new pod of the driver"}},
+		"taint on this node":            {texts{fleettest.GPUDriver, fleettest.Misscheduled, fleettest.Tainted}, texts{advice.ReasonUpgradesStalled, "on node a", "no new pod of the driver"}},
 		"taint of another program":      {texts{fleettest.GPUDriver, fleettest.Misscheduled, fleettest.Upgrading}, texts{"no taint of Fettle", "kubectl get nodes", "!Helm"}},
-		"upgrade that makes progress":   {texts{fleettest.GPUDriver, fleettest.Upgrading, fleettest.OtherTainted}, texts{"!" + fleet.ReasonUpgradesStalled}},
+		"upgrade that makes progress":   {texts{fleettest.GPUDriver, fleettest.Upgrading, fleettest.OtherTainted}, texts{"!" + advice.ReasonUpgradesStalled}},
 		"no permission":                 {texts{fleettest.Upgrading, `otherDaemonSetsForbidden: true`}, texts{"permission to list DaemonSets"}},
 		"absent device plugin":          {texts{plugin, noPlugin, fleettest.Tainted}, texts{"device plugin can start", "example.com/net", "pod template"}},
 		"absent DRA driver":             {texts{fleettest.DRAPlugin, fleettest.StoppedDRA, fleettest.Tainted}, texts{"ns/dra-driver-nvidia-gpu-kubelet-plugin", "DRA driver can start", "Helm values"}},
@@ -70,8 +70,8 @@ func TestWhyExplainsWhatATaintStops(t *testing.T) {
 			texts{"CSI driver can start", "example.com/net", "{key: readiness.k8s.io/storage, operator: Exists}", "pod template"}},
 		"crashed DRA driver":      {texts{fleettest.DRAPlugin, fleettest.StoppedDRA}, texts{"gpu.nvidia.com is missing", "stays Running"}},
 		"device plugin after DRA": {texts{fleettest.StoppedDRA, `nodes: [{status: {allocatable: {nvidia.com/gpu: 8}}}]`}, texts{"!gpu.nvidia.com"}},
-		"device plugin that runs": {texts{plugin, fleettest.Tainted}, texts{"!" + fleet.ReasonTaintNotTolerated}},
-		"absent without a taint":  {texts{plugin, noPlugin}, texts{"!" + fleet.ReasonTaintNotTolerated}},
+		"device plugin that runs": {texts{plugin, fleettest.Tainted}, texts{"!" + advice.ReasonTaintNotTolerated}},
+		"absent without a taint":  {texts{plugin, noPlugin}, texts{"!" + advice.ReasonTaintNotTolerated}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			why, _ := Node(fleettest.Cluster(t, test.changes...), "a", fleettest.Hints)

@@ -1,6 +1,6 @@
 package why
 
-import "github.com/fettle-dev/fettle/internal/plugin/fleet"
+import "github.com/fettle-dev/fettle/internal/plugin/advice"
 
 // Link is one step of an explanation.
 type Link struct {
@@ -22,7 +22,7 @@ type Explanation struct {
 	Chain   []Link `json:"chain"`
 	// Actions has advice without a command, then the best command, and then at most two others. What helps the node's pods or
 	// other nodes follows, and a silence is last.
-	Actions []fleet.Action `json:"actions"`
+	Actions []advice.Action `json:"actions"`
 	// Short has the fault of a node, what Fettle does and the next command. It is nil if there is nothing to leave out.
 	Short *Explanation `json:"-"`
 }

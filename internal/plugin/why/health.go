@@ -13,6 +13,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/decide/newnodes"
 	"github.com/fettle-dev/fettle/internal/decide/nodemeta"
 	"github.com/fettle-dev/fettle/internal/decide/parts"
+	"github.com/fettle-dev/fettle/internal/plugin/advice"
 	"github.com/fettle-dev/fettle/internal/plugin/fleet"
 	"github.com/fettle-dev/fettle/internal/plugin/roles"
 	"github.com/fettle-dev/fettle/internal/plugin/status"
@@ -51,7 +52,7 @@ func (e *nodeExplainer) ssh(args ...string) string {
 	for _, arg := range args {
 		words = append(words, text.ShellWord(arg))
 	}
-	return fleet.ShellLine("ssh", words)
+	return advice.ShellLine("ssh", words)
 }
 
 // agentPod returns the name of the agent's pod on the node, or "".
@@ -105,7 +106,7 @@ func (e *nodeExplainer) explainAgent() {
 func (e *explainer) explainFleetVerdict() {
 	if p := status.VerdictProblem(e.Objects, e.hints); p != nil {
 		e.link("fleet", e.Policy.Status.Verdict, p.Reason, "%s", e.Policy.Status.Message)
-		e.act(sentence(fleet.AdviceIn(breaker.Reasons, p.Reason)), p.Command)
+		e.act(sentence(advice.ForReason(breaker.Reasons, p.Reason)), p.Command)
 	}
 }
 
@@ -234,7 +235,7 @@ func (e *nodeExplainer) explainStartup() {
 		if !newnodes.IsTainted(e.node) && !e.node.Spec.Unschedulable {
 			effect = fmt.Sprintf("pods still wait for this node; Fettle has at most %d new nodes of a NodePool replaced at once", newnodes.MaxExtra)
 		}
-		e.link("nodepool", pool, fleet.ReasonStartupFailed, "%s. The node costs money until it is fixed or deleted. %s", effect, fleet.DeletionAdvice)
+		e.link("nodepool", pool, fleet.ReasonStartupFailed, "%s. The node costs money until it is fixed or deleted. %s", effect, advice.AboutDeletion)
 		e.act("If you do not need to examine the node, delete it, so that Karpenter terminates its instance", e.hints.Kubectl("delete", "node", e.node.Name))
 	case !failure.Since.IsZero() && e.node.DeletionTimestamp == nil:
 		e.link("nodepool", pool, "", "%s; if that lasts until %s, Fettle makes Karpenter launch another node", failure, fleet.Timestamp(failure.Since.Add(newnodes.FailureTime)))

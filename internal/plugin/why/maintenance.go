@@ -14,6 +14,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/decide/planner"
 	"github.com/fettle-dev/fettle/internal/decide/repair"
 	"github.com/fettle-dev/fettle/internal/decide/requests"
+	"github.com/fettle-dev/fettle/internal/plugin/advice"
 	"github.com/fettle-dev/fettle/internal/plugin/fleet"
 	"github.com/fettle-dev/fettle/internal/plugin/tickets"
 	"github.com/fettle-dev/fettle/internal/reasons"
@@ -116,9 +117,9 @@ func (e *nodeExplainer) actPassJobs(m *fettlev1alpha1.Maintenance) {
 // jobsCommand returns the command with which the user selects the jobs for a repair.
 func (e *nodeExplainer) jobsCommand(m *fettlev1alpha1.Maintenance) string {
 	if e.Policy == nil {
-		return e.EditRepairPolicy(m.Spec.Repair.Policy, e.hints)
+		return advice.EditRepairPolicy(e.Objects, m.Spec.Repair.Policy, e.hints)
 	}
-	return fleet.EditFleetPolicy(e.Policy, e.hints)
+	return advice.EditFleetPolicy(e.Policy, e.hints)
 }
 
 func (e *nodeExplainer) podsCommand() string {
@@ -165,7 +166,7 @@ func (e *nodeExplainer) explainMaintenanceWait(m *fleet.Maintenance) {
 			e.act("Let the policy continue", e.hints.Plugin("repairs", "resume", m.Policy))
 			break
 		}
-		e.act("Correct the RepairPolicy", e.EditRepairPolicy(m.Policy, e.hints))
+		e.act("Correct the RepairPolicy", advice.EditRepairPolicy(e.Objects, m.Policy, e.hints))
 	case planner.FleetPaused:
 		e.actResumeFleet()
 	case planner.Storm:
@@ -183,7 +184,7 @@ func (e *nodeExplainer) explainMaintenanceWait(m *fleet.Maintenance) {
 			e.act("If it cannot wait for the window, make it urgent", e.hints.Kubectl("patch", "maintenance", m.Name, "--type=merge", "-p", `{"spec":{"urgency":"Urgent"}}`))
 		}
 	default:
-		e.act(m.DrainAdvice(), "")
+		e.act(advice.ForDrain(m), "")
 	}
 	if e.FailsAfterHold(m) {
 		e.offer(rankFallback, "If the node may take pods as it is, skip the verification", e.hints.Plugin("cancel", "maintenance/"+m.Name, "--no-verify"))

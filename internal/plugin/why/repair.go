@@ -16,6 +16,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/decide/faults"
 	"github.com/fettle-dev/fettle/internal/decide/planner"
 	"github.com/fettle-dev/fettle/internal/decide/repair"
+	"github.com/fettle-dev/fettle/internal/plugin/advice"
 	"github.com/fettle-dev/fettle/internal/plugin/fleet"
 	"github.com/fettle-dev/fettle/internal/plugin/history"
 )
@@ -74,7 +75,7 @@ func (e *nodeExplainer) explainPolicy(policy *fettlev1alpha1.RepairPolicy, healt
 	switch {
 	case ready != nil && ready.Reason == repair.Invalid:
 		link(ready.Reason, "the policy is invalid%s", fleet.Detail(ready.Message))
-		e.act("Correct the RepairPolicy", e.EditRepairPolicy(policy.Name, e.hints))
+		e.act("Correct the RepairPolicy", advice.EditRepairPolicy(e.Objects, policy.Name, e.hints))
 	case fleet.IsRuleHalted(policy, rule.Name):
 		link(string(planner.Halted), "it is halted%s", fleet.Detail(fleet.MessageOf(policy, fettlev1alpha1.RepairPolicyRuleHalted)))
 		e.actOnHalt(policy.Name)
@@ -92,7 +93,7 @@ func (e *nodeExplainer) explainPolicy(policy *fettlev1alpha1.RepairPolicy, healt
 	case cmp.Or(policy.Spec.Mode, fettlev1alpha1.RepairDryRun) == fettlev1alpha1.RepairDryRun:
 		link(string(fettlev1alpha1.RepairDryRun), "the policy is in dry run; it would try %s", fleet.DescribeSteps(fleet.Steps(&wanted.Spec)))
 		e.offer(rankResume, "To let the policy repair its nodes, each after your approval, change its mode",
-			cmp.Or(fleet.InValues(policy, "repairPolicy.spec.mode=Approve"), e.hints.Kubectl("patch", "repairpolicy", policy.Name, "--type=merge", "-p", `{"spec":{"mode":"Approve"}}`)))
+			cmp.Or(advice.InValues(policy, "repairPolicy.spec.mode=Approve"), e.hints.Kubectl("patch", "repairpolicy", policy.Name, "--type=merge", "-p", `{"spec":{"mode":"Approve"}}`)))
 	case e.Pause() != nil:
 		link(fleet.ReasonFleetPaused, "the fleet is paused")
 		e.actResumeFleet()
@@ -137,7 +138,7 @@ func (e *explainer) actOnHalt(policy string) {
 }
 
 // activateRule returns how to turn off suspend and dryRun. The chart has values for dryRun, but never sets suspend.
-func activateRule(rule *readinessv1alpha1.NodeReadinessRule, hints fleet.Hints) string {
+func activateRule(rule *readinessv1alpha1.NodeReadinessRule, hints advice.Hints) string {
 	var ofChart readinessv1alpha1.NodeReadinessRuleSpec
 	err := json.Unmarshal([]byte(rule.Annotations[fettlev1alpha1.ChartSpecAnnotation]), &ofChart)
 	switch {
@@ -148,5 +149,5 @@ func activateRule(rule *readinessv1alpha1.NodeReadinessRule, hints fleet.Hints) 
 	case !ofChart.DryRun: // this restores what the values give
 		return hints.Kubectl("patch", "nodereadinessrule", rule.Name, "--type=merge", "-p", `{"spec":{"dryRun":false}}`)
 	}
-	return fleet.InValues(rule, "exampleRules.enabled=true")
+	return advice.InValues(rule, "exampleRules.enabled=true")
 }

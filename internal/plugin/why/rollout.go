@@ -10,6 +10,7 @@ import (
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/decide/planner"
 	"github.com/fettle-dev/fettle/internal/decide/status"
+	"github.com/fettle-dev/fettle/internal/plugin/advice"
 	"github.com/fettle-dev/fettle/internal/plugin/fleet"
 )
 
@@ -18,7 +19,7 @@ const maxNodesExplained = 5
 
 // NodeWright explains what a rollout waits for, if the NodeWright exists. It uses all parts except Nodes, Hosts and Rules,
 // and the pods of Loader.LoadDrains.
-func NodeWright(o *fleet.Objects, name string, hints fleet.Hints) (x Explanation, found bool) {
+func NodeWright(o *fleet.Objects, name string, hints advice.Hints) (x Explanation, found bool) {
 	nw := fleet.Find(o.NodeWrights, name)
 	if nw == nil {
 		return Explanation{}, false
@@ -133,9 +134,9 @@ func (e *explainer) explainWait(nw *nodewrightv1alpha1.NodeWright, w fleet.Wait)
 	case w.Type == status.NodesIgnored:
 		e.offer(rankInspect, "List the ignored nodes", e.hints.Plugin("hosts", "-l", nodewrightv1alpha1.IgnoreLabel+"=true"))
 	case slices.Contains([]string{status.NotPossible, status.DeploymentPolicyNotFound, status.TaintNotTolerable, status.SpecWarning}, w.Type):
-		e.act(fleet.AdviceFor(w), e.hints.Kubectl("edit", "nodewright", nw.Name))
+		e.act(advice.ForWait(w), e.hints.Kubectl("edit", "nodewright", nw.Name))
 	default:
-		e.act(fleet.AdviceFor(w), "")
+		e.act(advice.ForWait(w), "")
 	}
 }
 

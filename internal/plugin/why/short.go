@@ -9,6 +9,7 @@ import (
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/decide/nodemeta"
+	"github.com/fettle-dev/fettle/internal/plugin/advice"
 	"github.com/fettle-dev/fettle/internal/plugin/fleet"
 	"github.com/fettle-dev/fettle/internal/reasons/builtin"
 	"github.com/fettle-dev/fettle/internal/text"
@@ -161,8 +162,8 @@ func (e *nodeExplainer) shortenMaintenance(l Link) string {
 
 // nextActions returns the best command, then a silence or else the second best, and all that frees pods or protects other nodes.
 // It has advice for manual work only while Fettle has none.
-func (e *nodeExplainer) nextActions() (next []fleet.Action) {
-	hasCommand := slices.ContainsFunc(e.out.Actions, func(a fleet.Action) bool { return a.Command != "" && e.rankOf(a) <= rankResume })
+func (e *nodeExplainer) nextActions() (next []advice.Action) {
+	hasCommand := slices.ContainsFunc(e.out.Actions, func(a advice.Action) bool { return a.Command != "" && e.rankOf(a) <= rankResume })
 	needsAdvice := !e.hasLink("maintenance") || !hasCommand && e.hasLink(waitsFor)
 	commands := 2
 	if slices.ContainsFunc(e.candidates, func(c candidate) bool { return c.rank == rankOverrule }) {
@@ -183,7 +184,7 @@ func (e *nodeExplainer) nextActions() (next []fleet.Action) {
 	return next
 }
 
-func (e *explainer) rankOf(a fleet.Action) rank {
+func (e *explainer) rankOf(a advice.Action) rank {
 	best := rankOverrule
 	for _, c := range e.candidates {
 		if c.Action == a {

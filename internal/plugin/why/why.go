@@ -9,6 +9,7 @@ import (
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/decide/capacity"
+	"github.com/fettle-dev/fettle/internal/plugin/advice"
 	"github.com/fettle-dev/fettle/internal/plugin/fleet"
 	"github.com/fettle-dev/fettle/internal/plugin/status"
 	"github.com/fettle-dev/fettle/internal/reasons"
@@ -17,13 +18,13 @@ import (
 // explainer builds an Explanation.
 type explainer struct {
 	*fleet.Objects
-	hints fleet.Hints
+	hints advice.Hints
 	out   Explanation
 	// candidates are all actions that would help. The explanation has the best of them.
 	candidates []candidate
 }
 
-func newExplainer(o *fleet.Objects, subject string, hints fleet.Hints) *explainer {
+func newExplainer(o *fleet.Objects, subject string, hints advice.Hints) *explainer {
 	return &explainer{Objects: o, hints: hints, out: Explanation{Subject: subject, Chain: []Link{}}}
 }
 
@@ -81,7 +82,7 @@ var nodeSteps = []func(*nodeExplainer){
 }
 
 // Node explains whether a node takes pods, if it exists. It uses what Loader.LoadNode reads.
-func Node(o *fleet.Objects, name string, hints fleet.Hints) (x Explanation, found bool) {
+func Node(o *fleet.Objects, name string, hints advice.Hints) (x Explanation, found bool) {
 	node := fleet.Find(o.Nodes, name)
 	if node == nil {
 		return Explanation{}, false

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/fettle-dev/fettle/internal/plugin/advice"
 	"github.com/fettle-dev/fettle/internal/plugin/fleet"
 	"github.com/fettle-dev/fettle/internal/plugin/fleet/fleettest"
 	"github.com/fettle-dev/fettle/internal/plugin/history"
@@ -53,7 +54,7 @@ func TestWorkloadOfAFaultIsNamed(t *testing.T) {
 				}
 				return all
 			}
-			if ticket := tickets.Of(o, "a", "", fleet.Hints{}); names(ticket.Faults) != test.current || names(ticket.EarlierFaults) != test.earlier {
+			if ticket := tickets.Of(o, "a", "", advice.Hints{}); names(ticket.Faults) != test.current || names(ticket.EarlierFaults) != test.earlier {
 				t.Errorf("the ticket has %q, and earlier %q", names(ticket.Faults), names(ticket.EarlierFaults))
 			}
 			var rows []string
@@ -63,7 +64,7 @@ func TestWorkloadOfAFaultIsNamed(t *testing.T) {
 			if strings.Join(rows, ";") != test.rows {
 				t.Errorf("the history has %q", rows)
 			}
-			why, _ := Node(o, "a", fleet.Hints{})
+			why, _ := Node(o, "a", advice.Hints{})
 			line := test.current + " had the GPU during GPULost on g0"
 			facts := BriefOf(o, &o.Summarize()[0], &why).Progress
 			if want := test.current != ""; strings.Contains(why.flat(), line) != want || slices.Contains(facts, fleet.Fact{Label: "Workload", Text: line}) != want {

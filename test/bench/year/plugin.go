@@ -10,6 +10,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/plugin/advice"
 	pluginfleet "github.com/fettle-dev/fettle/internal/plugin/fleet"
 	"github.com/fettle-dev/fettle/internal/plugin/inspect"
 	"github.com/fettle-dev/fettle/internal/plugin/maintain"
@@ -36,7 +37,7 @@ func (r *replay) tickets(machines ...*machine) map[string]*tickets.Ticket {
 		RepairPolicies: stored(r.API, func(*fettlev1alpha1.RepairPolicy) bool { return true }),
 	}
 	byNode := map[string]*tickets.Ticket{}
-	for _, ticket := range tickets.List(&objects, pluginfleet.Hints{Program: session.DefaultProgram}).Tickets {
+	for _, ticket := range tickets.List(&objects, advice.Hints{Program: session.DefaultProgram}).Tickets {
 		byNode[ticket.Node] = &ticket
 	}
 	return byNode

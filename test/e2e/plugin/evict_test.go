@@ -7,6 +7,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/fettle-dev/fettle/internal/decide/eviction"
+	"github.com/fettle-dev/fettle/internal/plugin/advice"
 	"github.com/fettle-dev/fettle/internal/plugin/fleet"
 	"github.com/fettle-dev/fettle/test/must"
 	"github.com/fettle-dev/fettle/test/pods"
@@ -28,7 +29,7 @@ func TestPrintedCommandEvictsOnlyItsPodsWithinTheirBudgets(t *testing.T) {
 		t.Error("the API server's record does not show that the controller of a pod has set its node")
 	}
 
-	r := c.shell(t, fleet.Hints{}.Evict(fleet.QualifiedName(guarded), fleet.QualifiedName(named)))
+	r := c.shell(t, advice.Hints{}.Evict(fleet.QualifiedName(guarded), fleet.QualifiedName(named)))
 	contains(t, r.Stderr, "disruption budget")
 	for pod, want := range map[*corev1.Pod]bool{guarded: false, named: true, twin: false} {
 		must.NoError(t, c.Client.Get(t.Context(), client.ObjectKeyFromObject(pod), pod))

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/fettle-dev/fettle/internal/plugin/fleet"
+	"github.com/fettle-dev/fettle/internal/plugin/advice"
 	"github.com/fettle-dev/fettle/internal/plugin/roles"
 )
 
@@ -84,7 +84,7 @@ const (
 func WithEntry(fields string) string { return `hosts: [{status: {faults: [{` + fields + `}]}}]` }
 
 // ReaderWith returns the hints for a user who has only these roles.
-func ReaderWith(has ...string) fleet.Hints {
+func ReaderWith(has ...string) advice.Hints {
 	h := Hints
 	h.Lacks = func(need roles.Need) bool { return !slices.Contains(has, need.Role) }
 	return h

@@ -10,11 +10,12 @@ import (
 	"sigs.k8s.io/yaml"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/plugin/advice"
 	"github.com/fettle-dev/fettle/internal/plugin/fleet"
 )
 
 // Hints are those of a user with all roles.
-var Hints = fleet.Hints{Program: "kubectl fettle"}
+var Hints = advice.Hints{Program: "kubectl fettle"}
 
 // healthy is a cluster with the node a, a rule that it meets, and a NodeWright that is complete.
 const healthy = `

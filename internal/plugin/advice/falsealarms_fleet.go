@@ -1,4 +1,4 @@
-package fleet
+package advice
 
 import (
 	"cmp"
@@ -12,6 +12,7 @@ import (
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/decide/spread"
+	"github.com/fettle-dev/fettle/internal/plugin/fleet"
 	"github.com/fettle-dev/fettle/internal/reasons"
 )
 
@@ -50,9 +51,9 @@ type fleetKinds struct {
 	selected map[string][]string
 }
 
-func (o *Objects) hostKinds() fleetKinds {
+func hostKinds(o *fleet.Objects) fleetKinds {
 	kinds := fleetKinds{of: map[string]hostKind{}, labelsOf: map[string][]string{}, selected: map[string][]string{}}
-	for model, names := range o.nodesByModel(Index(o.Hosts)) {
+	for model, names := range o.NodesByModel(fleet.Index(o.Hosts)) {
 		for _, name := range names {
 			kinds.of[name] = hostKind{model: model}
 		}
@@ -72,15 +73,15 @@ func (o *Objects) hostKinds() fleetKinds {
 
 // FleetSilences returns the commands that silence a reason where it may be a false alarm, one for each kind of host and code. If
 // it is on many hosts of one kind, those of a kind that has it on few are left out, because theirs may be real.
-func (o *Objects) FleetSilences(reason string, isInStorm func(*corev1.Node) bool, hints Hints) (commands []string) {
-	kinds := o.hostKinds()
-	alarms := o.alarmsOf(reason, isInStorm, kinds)
+func FleetSilences(o *fleet.Objects, reason string, selects func(*corev1.Node) bool, hints Hints) (commands []string) {
+	kinds := hostKinds(o)
+	alarms := alarmsOf(o, reason, selects, kinds)
 	for _, a := range alarms {
 		if alarms[0].nodes.Len() > spread.Few && a.nodes.Len() <= spread.Few {
 			break
 		}
 		parts, nodes := a.commonParts()
-		earlier := o.quarantinedBefore(a, nodes)
+		earlier := quarantinedBefore(o, a, nodes)
 		for _, node := range earlier {
 			nodes.Delete(node.Name)
 		}
@@ -92,11 +93,11 @@ func (o *Objects) FleetSilences(reason string, isInStorm func(*corev1.Node) bool
 }
 
 // quarantinedBefore returns those of an alarm's nodes that were in quarantine before most of its faults began. Theirs may be real.
-func (o *Objects) quarantinedBefore(a *alarm, among sets.Set[string]) (nodes []*corev1.Node) {
+func quarantinedBefore(o *fleet.Objects, a *alarm, among sets.Set[string]) (nodes []*corev1.Node) {
 	median := slices.SortedFunc(slices.Values(a.starts), time.Time.Compare)[len(a.starts)/2]
 	for i := range o.Nodes {
 		node := &o.Nodes[i]
-		c := Condition(node, fettlev1alpha1.ConditionQuarantined)
+		c := fleet.Condition(node, fettlev1alpha1.ConditionQuarantined)
 		if among.Has(node.Name) && c != nil && c.Status == corev1.ConditionTrue && median.Sub(c.LastTransitionTime.Time) > spread.SameTime {
 			nodes = append(nodes, node)
 		}
@@ -105,11 +106,11 @@ func (o *Objects) quarantinedBefore(a *alarm, among sets.Set[string]) (nodes []*
 }
 
 // alarmsOf returns the alarms for a reason on the selected nodes. The one on most nodes comes first.
-func (o *Objects) alarmsOf(reason string, selects func(*corev1.Node) bool, kinds fleetKinds) (alarms []*alarm) {
-	hosts := Index(o.Hosts)
+func alarmsOf(o *fleet.Objects, reason string, selects func(*corev1.Node) bool, kinds fleetKinds) (alarms []*alarm) {
+	hosts := fleet.Index(o.Hosts)
 	for i := range o.Nodes {
 		node := &o.Nodes[i]
-		for _, f := range unsilencedFaults(HostOf(node, hosts[node.Name])) {
+		for _, f := range unsilencedFaults(fleet.HostOf(node, hosts[node.Name])) {
 			if f.Reason != reason || !selects(node) {
 				continue
 			}
@@ -185,4 +186,20 @@ func (k fleetKinds) target(nodes []string, except []*corev1.Node) []string {
 		}
 	}
 	return nodes
+}
+
+// StormSilences returns the commands that silence the storms of a policy. A storm that is ending has none, because the faults that
+// are left may be real. It uses Nodes and Hosts.
+func StormSilences(o *fleet.Objects, name string, hints Hints) (commands []string) {
+	policy := fleet.Find(o.RepairPolicies, name)
+	hosts := fleet.Index(o.Hosts)
+	add := func(reason string, selects func(*corev1.Node) bool) {
+		commands = append(commands, slices.DeleteFunc(FleetSilences(o, reason, selects, hints), func(c string) bool { return slices.Contains(commands, c) })...)
+	}
+	for _, s := range policy.Status.Storms {
+		if s.Ends == nil {
+			add(s.Reason, func(node *corev1.Node) bool { return spread.InGPUPool(node, hosts[node.Name]) == s.GPUPool })
+		}
+	}
+	return commands
 }

@@ -1,4 +1,4 @@
-package fleet
+package advice
 
 import (
 	"strings"
@@ -7,6 +7,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/plugin/fleet"
 )
 
 func TestAdviceForOneNodeLeavesAReplacementAlone(t *testing.T) {
@@ -18,12 +19,12 @@ func TestAdviceForOneNodeLeavesAReplacementAlone(t *testing.T) {
 		"a part that is gone": {"gpu3", "SN3", "gpu3"},
 	} {
 		devices := []fettlev1alpha1.HostDevice{{Address: "gpu0", Serial: "SN1"}, {Address: "gpu1", Serial: "SN2"}, {Address: "gpu2", Serial: "SN2"}}
-		o := &Objects{Hosts: []fettlev1alpha1.Host{{ObjectMeta: metav1.ObjectMeta{Name: "n"}, Status: fettlev1alpha1.HostStatus{
+		o := &fleet.Objects{Hosts: []fettlev1alpha1.Host{{ObjectMeta: metav1.ObjectMeta{Name: "n"}, Status: fettlev1alpha1.HostStatus{
 			FaultsSince: &metav1.Time{},
 			Hardware:    &fettlev1alpha1.HostHardware{GPUs: []fettlev1alpha1.DeviceGroup{{Devices: devices}}},
 			Faults:      []fettlev1alpha1.HostFault{{Reason: "Alarm", Part: tc.part, Serial: tc.serial}},
 		}}}}
-		if got := o.silenceOn("n", "Alarm", Hints{}); !strings.Contains(got, "--part "+tc.want+" ") {
+		if got := silenceOn(o, "n", "Alarm", Hints{}); !strings.Contains(got, "--part "+tc.want+" ") {
 			t.Errorf("%s: got %q, want the part %s", name, got, tc.want)
 		}
 	}

@@ -1,12 +1,10 @@
-package fleet
+package advice
 
 import (
 	"cmp"
 	"slices"
 	"strings"
 	"time"
-
-	apimeta "k8s.io/apimachinery/pkg/api/meta"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/decide/faults"
@@ -15,6 +13,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/decide/nodemeta"
 	"github.com/fettle-dev/fettle/internal/decide/planner"
 	"github.com/fettle-dev/fettle/internal/decide/repair"
+	"github.com/fettle-dev/fettle/internal/plugin/fleet"
 	"github.com/fettle-dev/fettle/internal/reasons"
 	"github.com/fettle-dev/fettle/internal/reasons/builtin"
 )
@@ -34,25 +33,25 @@ type KeptBy struct {
 }
 
 // WhyJobsStay returns why jobs stay on a broken node although its rule would evict them.
-func (o *Objects) WhyJobsStay(health faults.Health, history []*fettlev1alpha1.Maintenance) (why KeptBy) {
+func WhyJobsStay(o *fleet.Objects, health faults.Health, history []*fettlev1alpha1.Maintenance) (why KeptBy) {
 	broken := slices.ContainsFunc(health.Checks, func(c fettlev1alpha1.HostCheck) bool { return builtin.ClassOf(c) == fettlev1alpha1.ClassBroken })
 	if !broken {
 		return why
 	}
-	open := Where(history, IsOpen)
+	open := fleet.Where(history, fleet.IsOpen)
 	for _, m := range open {
 		if m.Spec.Repair != nil && maintenance.RankOf(m) == planner.RankNow {
-			why = cmp.Or(why, o.recordedBy(m, health))
+			why = cmp.Or(why, recordedBy(o, m, health))
 		}
 	}
-	if len(open) == 0 && !health.Node.Spec.Unschedulable && o.isInStorm(health) {
+	if len(open) == 0 && !health.Node.Spec.Unschedulable && isInStorm(o, health) {
 		return KeptBy{Message: "the fault is a storm, so the node stays open and keeps any job; uncordon a node that you drain"}
 	}
 	return why
 }
 
 // recordedBy returns what a repair has recorded about the pods that it leaves on its node.
-func (o *Objects) recordedBy(m *fettlev1alpha1.Maintenance, health faults.Health) KeptBy {
+func recordedBy(o *fleet.Objects, m *fettlev1alpha1.Maintenance, health faults.Health) KeptBy {
 	node := health.Node
 	policy := m.Spec.Repair.Policy
 	wait := cmp.Or(m.Status.WaitingFor, &fettlev1alpha1.WaitingFor{})
@@ -61,22 +60,17 @@ func (o *Objects) recordedBy(m *fettlev1alpha1.Maintenance, health faults.Health
 	if recorded.Reason.KeepsJobs() && hasJobs {
 		return recorded
 	}
-	drains := m.Quarantines() && repair.QuarantineOf(Find(o.RepairPolicies, policy), node).Drain
-	if drains && hasBrokenPodsLeft(m, repair.ReachOf(m, health, o.Now)) && o.Now.Sub(TimeOf(m.Status.EndTime)) >= quarantineDrainTime {
-		return KeptBy{maintenance.PodsRemain, policy, maintenance.SwitchOffCause(safetyOf(m).Message)}
+	drains := m.Quarantines() && repair.QuarantineOf(fleet.Find(o.RepairPolicies, policy), node).Drain
+	if drains && hasBrokenPodsLeft(m, repair.ReachOf(m, health, o.Now)) && o.Now.Sub(fleet.TimeOf(m.Status.EndTime)) >= quarantineDrainTime {
+		return KeptBy{maintenance.PodsRemain, policy, maintenance.SwitchOffCause(fleet.SafetyOf(m).Message)}
 	}
 	return KeptBy{}
 }
 
 // hasBrokenPodsLeft reports whether a quarantine names pods that it should have evicted.
 func hasBrokenPodsLeft(m *fettlev1alpha1.Maintenance, reach gpupods.Reach) bool {
-	isNamed := func(pod string) bool { return strings.Contains(safetyOf(m).Message, pod) }
-	return hasPodsLeft(m) && (!reach.Limited || slices.ContainsFunc(reach.Pods, isNamed))
-}
-
-func hasPodsLeft(m *fettlev1alpha1.Maintenance) bool {
-	c := apimeta.FindStatusCondition(m.Status.Conditions, fettlev1alpha1.MaintenanceSafeToSwitchOff)
-	return c != nil && c.Reason == maintenance.PodsRemain
+	isNamed := func(pod string) bool { return strings.Contains(fleet.SafetyOf(m).Message, pod) }
+	return fleet.HasPodsLeft(m) && (!reach.Limited || slices.ContainsFunc(reach.Pods, isNamed))
 }
 
 // Advice returns the next step for a node. A drain would obey the same PodDisruptionBudget as the quarantine.
@@ -90,7 +84,15 @@ func (k KeptBy) Advice(node string, hints Hints) Action {
 	return Action{Purpose: "drain a broken node if its job hangs", Command: hints.Drain(node)}
 }
 
-// Drain returns the command that evicts the pods of a node.
-func (h Hints) Drain(node string) string {
-	return h.Kubectl("drain", "--ignore-daemonsets", "--delete-emptydir-data", "--force", node)
+// isInStorm reports whether a node is in the storm of a policy that is not in dry run.
+func isInStorm(o *fleet.Objects, health faults.Health) bool {
+	for i := range o.RepairPolicies {
+		policy := &o.RepairPolicies[i]
+		repairs := cmp.Or(policy.Spec.Mode, fettlev1alpha1.RepairDryRun) != fettlev1alpha1.RepairDryRun
+		hasStorm := func(r fettlev1alpha1.RepairRule) bool { return fleet.StormOn(policy, &r, health) != nil }
+		if repairs && slices.ContainsFunc(policy.Spec.Rules, hasStorm) && repair.Selector(&policy.Spec)(health.Node) {
+			return true
+		}
+	}
+	return false
 }

@@ -1,4 +1,4 @@
-package fleet
+package advice
 
 import (
 	"slices"
@@ -9,6 +9,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/decide/hoststatus"
 	"github.com/fettle-dev/fettle/internal/decide/maintenance"
 	"github.com/fettle-dev/fettle/internal/decide/parts"
+	"github.com/fettle-dev/fettle/internal/plugin/fleet"
 	"github.com/fettle-dev/fettle/internal/reasons"
 )
 
@@ -22,7 +23,7 @@ func Silenceable(health faults.Health, history []*fettlev1alpha1.Maintenance) []
 	for _, f := range unsilencedFaults(health.Host) {
 		repairs := func(m *fettlev1alpha1.Maintenance) bool {
 			fault := maintenance.FaultOf(m)
-			return IsOpen(m) && maintenance.IsUrgentRepair(m) && fault != nil && fault.Reason == f.Reason
+			return fleet.IsOpen(m) && maintenance.IsUrgentRepair(m) && fault != nil && fault.Reason == f.Reason
 		}
 		for _, s := range narrowestSilences(f, partAlone(health.Host, f)) {
 			switch {
@@ -70,8 +71,8 @@ func narrowestSilences(f fettlev1alpha1.HostFault, part string) (all []fettlev1a
 }
 
 // silenceOn returns the command that silences the first fault with a reason on a node, or "" if the node has none.
-func (o *Objects) silenceOn(node, reason string, hints Hints) string {
-	host := Find(o.Hosts, node)
+func silenceOn(o *fleet.Objects, node, reason string, hints Hints) string {
+	host := fleet.Find(o.Hosts, node)
 	for _, f := range unsilencedFaults(host) {
 		if s := narrowestSilences(f, partAlone(host, f))[0]; f.Reason == reason {
 			return hints.Silence([]string{node}, s.Reason, s.Part)

@@ -1,4 +1,4 @@
-package fleet
+package advice
 
 import (
 	"cmp"
@@ -6,6 +6,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/plugin/fleet"
 )
 
 // InValues returns a shell comment that names a Helm value, or "" unless the chart created the object. An edit with kubectl would
@@ -23,8 +24,8 @@ func EditFleetPolicy(policy *fettlev1alpha1.FleetPolicy, hints Hints) string {
 }
 
 // EditRepairPolicy returns how to edit a policy.
-func (o *Objects) EditRepairPolicy(name string, hints Hints) string {
-	policy := Find(o.RepairPolicies, name)
+func EditRepairPolicy(o *fleet.Objects, name string, hints Hints) string {
+	policy := fleet.Find(o.RepairPolicies, name)
 	if policy == nil {
 		return hints.Kubectl("edit", "repairpolicy", name)
 	}

@@ -1,4 +1,4 @@
-package fleet
+package advice
 
 import (
 	"cmp"
@@ -10,25 +10,25 @@ import (
 	"github.com/fettle-dev/fettle/internal/decide/repair"
 	"github.com/fettle-dev/fettle/internal/decide/status"
 	"github.com/fettle-dev/fettle/internal/decide/ticket"
+	"github.com/fettle-dev/fettle/internal/plugin/fleet"
 	"github.com/fettle-dev/fettle/internal/reasons"
 	"github.com/fettle-dev/fettle/internal/reasons/builtin"
 	"github.com/fettle-dev/fettle/internal/text"
 )
 
-// AdviceIn returns what to do about a reason, or "" if the table does not have it.
-func AdviceIn(table reasons.Table, reason string) string {
+// ForReason returns what to do about a reason, or "" if the table does not have it.
+func ForReason(table reasons.Table, reason string) string {
 	return reasons.Plain(table.Find(reason).Fix())
 }
 
-// Reasons of the agent's check of its own work. Their commands are for a host without a cluster.
+// Reasons of the agent's check of its own work, like fleet.ReasonWorkFailed. Their commands are for a host without a cluster.
 const (
-	ReasonWorkFailed  = "WorkFailed"
 	ReasonHostDrifted = "HostDrifted"
 	reasonPlanInvalid = "PlanInvalid"
 )
 
 func isAboutPackages(reason string) bool {
-	return reason == ReasonWorkFailed || reason == ReasonHostDrifted || reason == reasonPlanInvalid
+	return reason == fleet.ReasonWorkFailed || reason == ReasonHostDrifted || reason == reasonPlanInvalid
 }
 
 // AgentCommandFor returns the agent's command for the reason of a check, or no arguments if there is none.
@@ -58,11 +58,11 @@ type Treatment struct {
 func TreatmentOf(history []*fettlev1alpha1.Maintenance) (t Treatment) {
 	for i, m := range history {
 		persists := i == len(history)-1 && m.Status.Reason == maintenance.FaultPersists
-		if IsOpen(m) || persists {
+		if fleet.IsOpen(m) || persists {
 			t.Failed = append(t.Failed, FailedSteps(m)...)
 		}
 		if m.Active() || maintenance.WaitsClosed(m) && ticket.AwaitsSlotOrJobs(m) {
-			t.pending = append(t.pending, Steps(&m.Spec)...)
+			t.pending = append(t.pending, fleet.Steps(&m.Spec)...)
 		}
 		if m.Spec.Repair != nil && !m.Finished() && ticket.AwaitsJobs(m) {
 			t.awaitsJobs = true
@@ -115,12 +115,23 @@ func (t Treatment) Advise(reason string) (action, diagnosis string) {
 	return reasons.Plain(action), reasons.Plain(r.Diagnosis)
 }
 
-// AdviceFor returns what helps against the wait of a rollout, or "".
-func AdviceFor(w Wait) string {
+// ForWait returns what helps against the wait of a rollout, or "".
+func ForWait(w fleet.Wait) string {
 	for _, c := range status.Conditions {
-		if advice := AdviceIn(c.Reasons, w.Reason); c.Type == w.Type && advice != "" {
+		if advice := ForReason(c.Reasons, w.Reason); c.Type == w.Type && advice != "" {
 			return "For " + w.Reason + ": " + advice
 		}
 	}
 	return ""
 }
+
+// ForDrain returns what helps a Maintenance whose drain is blocked, or "" if it is not.
+func ForDrain(m *fleet.Maintenance) string {
+	if m.Phase != fettlev1alpha1.MaintenanceDraining {
+		return ""
+	}
+	return ForWait(fleet.Wait{Type: status.DrainBlocked, Reason: m.WaitingFor})
+}
+
+// AboutDeletion follows a statement that nodes cost money.
+const AboutDeletion = "Fettle deletes a node only in a replace step, which needs the chart value controller.deleteNodes"

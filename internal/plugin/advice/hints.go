@@ -1,4 +1,4 @@
-package fleet
+package advice
 
 import (
 	"fmt"
@@ -6,9 +6,20 @@ import (
 	"strings"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/plugin/fleet"
 	"github.com/fettle-dev/fettle/internal/plugin/roles"
 	"github.com/fettle-dev/fettle/internal/text"
 )
+
+// Action is a next step for the operator.
+type Action struct {
+	// Purpose tells what the command does, or what to do if there is no command.
+	Purpose string `json:"purpose"`
+	// Command is a line for a POSIX shell.
+	Command string `json:"command,omitempty"`
+	// Values is YAML for the place that Purpose names.
+	Values string `json:"values,omitempty"`
+}
 
 // Hints writes commands for the user to copy into a POSIX shell.
 type Hints struct {
@@ -43,7 +54,7 @@ func (h Hints) Request(m *fettlev1alpha1.Maintenance, flags ...string) string {
 	if len(steps) != 1 || steps[0].Reboot == nil && steps[0].Hold == nil && steps[0].TestGPUs == nil {
 		return ""
 	}
-	args := []string{Verb(steps[0].Action()), m.Spec.NodeName, "--reason=" + m.Spec.Reason}
+	args := []string{fleet.Verb(steps[0].Action()), m.Spec.NodeName, "--reason=" + m.Spec.Reason}
 	if test := steps[0].TestGPUs; test != nil && test.Load() != fettlev1alpha1.DefaultGPUTestDuration {
 		args = append(args, "--duration="+test.Load().String())
 	}
@@ -114,4 +125,16 @@ func (h Hints) Silence(nodes []string, reason string, parts ...string) string {
 		}
 	}
 	return h.Plugin(append(args, "--for", "7d", "--comment", "false alarm")...)
+}
+
+// Drain returns the command that evicts the pods of a node.
+func (h Hints) Drain(node string) string {
+	return h.Kubectl("drain", "--ignore-daemonsets", "--delete-emptydir-data", "--force", node)
+}
+
+// Rejoin returns the command that replaces the kubeconfig of an agent that runs as a unit.
+func (h Hints) Rejoin(node string) string {
+	need, _ := roles.OfPlugin("join")
+	install := ShellLine("ssh", []string{node, "sudo", "install", "-m", "0600", "/dev/stdin", "/etc/fettle/kubeconfig"})
+	return h.WithRole(need.In(h.Namespace), h.pluginLine("join", node)+" | "+install)
 }
