@@ -48,7 +48,7 @@ func TestDateGoesBeforeARolloutThatWaitsForJobs(t *testing.T) {
 			g.rollOutDriver("1.0.0")
 			g.within(4*time.Hour, g.cordons().number(test.down), g.updatedTo("1.0.0").include(span(test.busy, g.Size())...), g.rebooted().number(g.Size()-test.busy))
 			g.after(30 * time.Minute)
-			g.do(friday+"1h", "!budget is spent")
+			g.do(friday+"1h", "!is used up")
 			g.after(59*time.Minute, g.evicted().none())
 			g.after(3*time.Minute, g.evicted().number(test.down), g.cordons().atMost(2*test.down))
 			g.within(3*time.Hour, g.evicted().are(busy...), g.prints("status", "!Requests:", "!DatePassed"), g.mostDownAtOnce(test.down))
@@ -79,7 +79,7 @@ func TestDateDrainsTheHoldsThatWereCordonedForIt(t *testing.T) {
 	for name, setup := range map[string]fleetSetup{"nodes": {gpuNodes: 40}, "racks": {gpuNodes: 16, nodesPerRack: 4}} {
 		setup.runAs(t, name, func(g *gpuFleet) {
 			g.startJobs(span(0, 8)...)
-			g.do("hold #0 #1 #2 #3 #4 #5 #6 #7 --reason cables --not-before 1h --evict-after 2h", "the budget allows only 4 of these 8 holds")
+			g.do("hold #0 #1 #2 #3 #4 #5 #6 #7 --reason cables --not-before 1h --evict-after 2h", "the budget of unavailable nodes allows only 4 of these 8 holds")
 			g.after(119*time.Minute, g.cordons().are(0, 1, 2, 3))
 			g.after(10*time.Minute, g.cordons().are(0, 1, 2, 3), g.evicted().are(0, 1, 2, 3))
 		})
@@ -142,7 +142,7 @@ func TestOnlyANewRequestForTheNodeRunsDuringItsHold(t *testing.T) {
 	tier.Integration(t)
 	fleetSetup{gpuNodes: 20}.run(t, func(g *gpuFleet) {
 		g.do("hold #0 --reason visit --wait")
-		g.after(0, g.prints("reboot #0 #1 --reason CVE-1 --wait", "#1: Succeeded", "runs after the release of its node", "exit 2"))
+		g.after(0, g.prints("reboot #0 #1 --reason CVE-1 --wait", "#1: Succeeded", "waits until node #0 is released", "exit 2"))
 		g.do("reboot #0 --reason CVE-1 --evict-after 1m")
 		g.after(time.Hour, g.rebooted().are(1), g.prints("status", "CVE-1: 1 of 2 done, 1 waiting", "visit: 0 of 1 done, 1 on hold"))
 		g.do("reboot #0 --reason CVE-1 --wait", "the hold does not delay the reboot")
@@ -199,9 +199,9 @@ func TestCommandNamesWhatItForesees(t *testing.T) {
 	const visit = " --reason visit --not-before 1d --evict-after 26h"
 	fleetSetup{gpuNodes: 20}.runAs(t, "more holds than the budget allows", func(g *gpuFleet) {
 		g.asks("hold #0 #1"+visit, "!warning")
-		g.asks("hold #0 #1 #2 #3"+visit, "the budget allows only 2 of these 4 holds at once")
+		g.asks("hold #0 #1 #2 #3"+visit, "the budget of unavailable nodes allows only 2 of these 4 holds at once")
 		g.do("hold #9 --reason other --not-before 20h")
-		g.asks("hold #0 #1"+visit, "only 1 of these 2 holds", "unavailable by then: #9")
+		g.asks("hold #0 #1"+visit, "only 1 of these 2 holds", "unavailable at that time: #9")
 		g.asks("hold #0 #1 --reason sooner --not-before 1h", "!warning")
 	})
 	fleetSetup{gpuNodes: 12, nodesPerRack: 4}.runAs(t, "a whole rack", func(g *gpuFleet) {
@@ -210,7 +210,7 @@ func TestCommandNamesWhatItForesees(t *testing.T) {
 	})
 	fleetSetup{gpuNodes: 4}.runAs(t, "no window", func(g *gpuFleet) {
 		g.openWindowIn(4)
-		g.asks("hold #0"+visit, "on #0, no window is open at "+timeIn(26*time.Hour), "the window later opens at")
+		g.asks("hold #0"+visit, "#0: no window is open at "+timeIn(26*time.Hour), "the window later opens at")
 		g.asks("hold #0 --urgent"+visit, "!warning")
 		g.asks("hold #0 --reason visit --evict-after 97h", "!warning")
 	})
@@ -227,14 +227,14 @@ func TestCommandNamesWhatItForesees(t *testing.T) {
 		g.do("hold #0 --reason visit --evict-after 3d")
 		g.after(time.Minute, g.cordons().are(0))
 		g.asks(friday+"2h", "!budget")
-		g.asks(friday+"4d", "the budget is spent; unavailable by then: #0")
+		g.asks(friday+"4d", "is used up. Already unavailable at that time: #0")
 	})
 	fleetSetup{gpuNodes: 16}.runAs(t, "a spent budget", func(g *gpuFleet) {
 		g.do("reboot #5 --reason other")
 		g.after(time.Minute)
 		g.asks(friday+"1d", "!warning")
 		g.patch("node/"+g.Name(3), "{unschedulable: true}")
-		g.asks(friday+"1d", "the budget is spent; unavailable by then: #3; the work on 15 nodes waits")
+		g.asks(friday+"1d", "is used up. Already unavailable at that time: #3. The work on 15 nodes waits")
 	})
 }
 
@@ -274,7 +274,7 @@ func TestStatusCountsTheRequestsOfAReason(t *testing.T) {
 		g.after(time.Hour, g.missed("Expired").are(1),
 			g.prints("status", "CVE-1: 3 of 8 done, 1 rebooted by others, 2 waiting, 1 expired, 1 cancelled"),
 			g.prints("status -o json", `"cancelled": [ "#0" ]`, `"waiting": [ "#3", "#4" ]`))
-		g.do(friday+"5d", "on node #0, the reboot for this reason was cancelled, and is requested again")
+		g.do(friday+"5d", "#0: an earlier reboot with the same --reason was cancelled")
 		g.after(time.Minute, g.missed().none(), g.prints("status", "3 of 8 done, 1 rebooted by others, 4 waiting"))
 	})
 }

@@ -32,17 +32,17 @@ func NextRepair(o *fleet.Objects, node string, hints Hints) string {
 
 // DescribeNextRepair returns the text of NextRepair. silence is empty if the rule matches a condition.
 func DescribeNextRepair(policy *fettlev1alpha1.RepairPolicy, rule, silence string, hints Hints) string {
-	effect := "will repair or quarantine it again"
+	effect := "will repair or quarantine the node again"
 	if policy.Spec.Mode != fettlev1alpha1.RepairAutomatic {
 		effect = "will request another repair"
 	}
 	if policy.Spec.Paused || fleet.IsRuleHalted(policy, rule) {
 		effect += " once the policy is resumed"
 	}
-	remedy := "If it is a false alarm, silence it instead (" + silence + ")"
+	remedy := "If the fault is a false alarm, silence the fault instead (" + silence + ")"
 	if silence == "" {
 		edit := strings.TrimPrefix(editRepairPolicy(policy, hints), "# ")
-		remedy = "If the condition is wrong, first correct its reporter, or the rule (" + edit + ")"
+		remedy = "If the condition is wrong, first correct the program that sets the condition, or the rule (" + edit + ")"
 	}
 	return fmt.Sprintf("RepairPolicy %s %s, because its rule %s matches. %s", policy.Name, effect, rule, remedy)
 }

@@ -18,7 +18,7 @@ func TestNextRepairAdvisesHelmValuesForTheChartsPolicy(t *testing.T) {
 
 func TestNextRepair(t *testing.T) {
 	for change, want := range map[string][]string{
-		`{}`:                 {"RepairPolicy p will repair or quarantine it again,", "silence a GPULost --part 0000:10:00.0 --for"},
+		`{}`:                 {"RepairPolicy p will repair or quarantine the node again,", "silence a GPULost --part 0000:10:00.0 --for"},
 		fleettest.RuleHalted: {"once the policy is resumed"},
 		`repairPolicies: [{spec: {mode: Approve}}]`:               {"will request another repair"},
 		`repairPolicies: [{spec: {mode: DryRun}}]`:                {"!RepairPolicy"},

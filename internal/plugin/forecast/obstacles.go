@@ -64,7 +64,7 @@ func (s *simulation) closedDates(requests []*fettlev1alpha1.Maintenance) (obstac
 		}
 	}
 	for _, cause := range slices.Sorted(maps.Keys(affected)) {
-		obstacles = append(obstacles, fmt.Sprintf("on %s, %s; to pass windows and freezes, add --urgent beside the dates", text.Some(affected[cause], maxNames), cause))
+		obstacles = append(obstacles, fmt.Sprintf("%s: %s. To ignore maintenance windows and freezes, repeat the command with the same times and add --urgent", text.Some(affected[cause], maxNames), cause))
 	}
 	return obstacles
 }
@@ -88,12 +88,12 @@ func (s *simulation) lackOfBudget(requests []*fettlev1alpha1.Maintenance) []stri
 		}
 	}
 	slices.Sort(spenders)
-	limit := "the budget is spent"
+	limit := "the budget of unavailable nodes is used up"
 	if allowed := len(requests) - len(waiting); holds && allowed > 0 {
-		limit = fmt.Sprintf("the budget allows only %d of these %d holds at once", allowed, len(requests))
+		limit = fmt.Sprintf("the budget of unavailable nodes allows only %d of these %d holds at once", allowed, len(requests))
 	}
-	return []string{fmt.Sprintf("%s%s; the work on %s waits until a node returns, or until you raise disruption.maxUnavailable in the FleetPolicy",
-		limit, text.Prefixed("; unavailable by then: ", text.Some(spenders, maxNames)), fleet.Count(len(waiting), "node"))}
+	return []string{fmt.Sprintf("%s%s. The work on %s waits until a node returns to service, or until you raise disruption.maxUnavailable in the FleetPolicy",
+		limit, text.Prefixed(". Already unavailable at that time: ", text.Some(spenders, maxNames)), fleet.Count(len(waiting), "node"))}
 }
 
 // skipToDate builds the planner's input for the last date of the requests, and returns their names in it. Only the budget is in their

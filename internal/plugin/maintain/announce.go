@@ -29,7 +29,7 @@ func (r *request) announce(ctx context.Context, s *session.Session, c client.Cli
 		drained = fleet.Where(drained, func(m *fettlev1alpha1.Maintenance) bool { return testable.Has(m.Spec.NodeName) })
 	}
 	if len(drained) == 0 {
-		return "only record that the GPUs were not tested, unless the cause ends before the request starts"
+		return "only record that the GPUs were not tested, unless a test becomes possible before the request starts"
 	}
 	announceJobs(ctx, s, c, drained)
 	operate.WarnIfFleetPaused(ctx, s, c)
@@ -55,20 +55,19 @@ func (r *request) describeOrders(s *session.Session, orders []order, drained []*
 			changed = append(changed, o.wanted.Spec.NodeName)
 		}
 	}
-	changes.each(func(nodes, question string) {
-		fmt.Fprintf(s.ErrOut, "The %s of %s exists already: %s.\n", r.verb(), nodes, question)
-	})
+	printLine := func(nodes, line string) { fmt.Fprintf(s.ErrOut, "%s: %s\n", nodes, line) }
+	changes.each(printLine)
 	isNew := func(m *fettlev1alpha1.Maintenance) bool { return m.Name == "" }
 	created := nodesOf(fleet.Where(drained, isNew))
 	var plans nodeGroups
 	for _, m := range fleet.Where(drained, isNew) {
 		plans.add(describePlan(&m.Spec), m.Spec.NodeName)
 	}
-	plans.each(func(nodes, plan string) { fmt.Fprintf(s.ErrOut, "The %s of %s %s.\n", r.verb(), nodes, plan) })
-	change := fmt.Sprintf("change the %s of %s", r.verb(), operate.DescribeNodes(changed))
+	plans.each(printLine)
+	change := fmt.Sprintf("change the existing %s request for %s", r.verb(), operate.DescribeNodes(changed))
 	switch {
 	case len(changed) == 0 && len(created) == 0:
-		return fmt.Sprintf("leave the %s of %s as it is", r.verb(), operate.DescribeNodes(nodesOf(drained)))
+		return fmt.Sprintf("keep the existing %s request for %s unchanged", r.verb(), operate.DescribeNodes(nodesOf(drained)))
 	case len(changed) == 0:
 		return fmt.Sprintf(r.effect, operate.DescribeNodes(created))
 	case len(created) == 0:
@@ -84,17 +83,18 @@ func (r *request) warnOfHistory(s *session.Session, history map[string][]*fettle
 		node := o.wanted.Spec.NodeName
 		warnings.add(r.describeTechnician(s, o, history[node]), node)
 		if o.kept != "" {
-			warnings.add("the request keeps "+o.kept+", which was set for one node alone; to change that, name only that node", node)
+			warnings.add("the request keeps "+o.kept+". "+ownDateRule, node)
 		}
 		if o.overdue {
-			warnings.add("the time to evict has passed, and stays; to postpone it, give a date instead of a weekday or a duration", node)
+			warnings.add("the eviction time has passed. The time is not changed, so that a repeated command cannot postpone the eviction by accident. "+
+				"To postpone the eviction, give --evict-after a date instead of a weekday or a duration", node)
 		}
 		if o.earlier == nil {
 			warnings.add(r.describeEnd(history[node]), node)
 			warnings.add(r.describeOtherHold(s, history[node]), node)
 		}
 	}
-	warnings.each(func(nodes, warning string) { s.Warnf("on %s, %s", nodes, warning) })
+	warnings.each(func(nodes, warning string) { s.Warnf("%s: %s", nodes, warning) })
 }
 
 // describeTechnician returns what a hold or a quarantine of the node means for an order, or "".
@@ -102,15 +102,20 @@ func (r *request) describeTechnician(s *session.Session, o order, history []*fet
 	quarantined := slices.ContainsFunc(history, (*fettlev1alpha1.Maintenance).Quarantines)
 	held := slices.ContainsFunc(history, maintenance.KeepsNodeOnHold)
 	waits := o.wanted.Spec.Bulk || o.earlier != nil && maintenance.AwaitsTechnician(o.earlier)
+	state := "on hold"
+	if quarantined {
+		state = "quarantined"
+	}
 	switch {
 	case r.step.Hold == nil && waits && (quarantined || held):
-		return fmt.Sprintf("the %s waits until the hold or the quarantine has ended; to run it sooner, name only that node, without dates", r.verb())
+		return fmt.Sprintf("the node is %s, so the %[2]s waits until the node is released. "+
+			"To start the %[2]s sooner, repeat the command for a single node, without times or --when-idle", state, r.verb())
 	case quarantined && r.bulk:
-		return "the quarantine continues afterwards"
+		return "the node stays quarantined after the " + r.verb()
 	case quarantined:
-		return "the node stays quarantined afterwards; to return it to service, run: " + s.Hints().Plugin("release", o.wanted.Spec.NodeName)
+		return fmt.Sprintf("the node stays quarantined after the %s. To end the quarantine, run: %s", r.verb(), s.Hints().Plugin("release", o.wanted.Spec.NodeName))
 	case held && r.step.Hold == nil:
-		return fmt.Sprintf("the hold does not delay the %s, and continues afterwards; check that nobody is working there", r.verb())
+		return fmt.Sprintf("the node is on hold, but the hold does not delay the %s. Check that nobody is working on the node. The hold continues after the %[1]s", r.verb())
 	}
 	return ""
 }
@@ -124,9 +129,9 @@ func (r *request) describeEnd(history []*fettlev1alpha1.Maintenance) string {
 	}
 	switch last := same[len(same)-1]; {
 	case last.Spec.Cancelled:
-		return fmt.Sprintf("the %s for this reason was cancelled, and is requested again", r.verb())
+		return fmt.Sprintf("an earlier %s with the same --reason was cancelled. This command requests a new %[1]s", r.verb())
 	case last.Status.Reason == maintenance.Expired && ownDates(last).Has(evictAfterFlag):
-		return fmt.Sprintf("the %s with its own --%s has expired, and is requested again without that exception", r.verb(), evictAfterFlag)
+		return fmt.Sprintf("an earlier %s with the same --reason has expired. The new %[1]s does not keep the --%s that was set for the single node", r.verb(), evictAfterFlag)
 	}
 	return ""
 }
@@ -140,12 +145,12 @@ func (r *request) describeOtherHold(s *session.Session, history []*fettlev1alpha
 		return ""
 	}
 	first := holds[0]
-	warning := fmt.Sprintf("this is a second hold beside %q%s", first.Spec.Reason, text.Prefixed(", which ", describePlan(&first.Spec)))
+	warning := fmt.Sprintf("the node already has a hold with the reason %q%s. This command adds a second hold", first.Spec.Reason, text.Prefixed("; ", describePlan(&first.Spec)))
 	switch {
 	case maintenance.Acted(first):
-		return warning + "; each needs its own release"
+		return warning + ". Each hold needs its own release"
 	case r.bulk:
-		return warning + "; to move that one instead, give its reason"
+		return warning + ". To change the first hold instead, repeat the command with the --reason of the first hold"
 	}
-	return warning + "; to move that one instead, give the new dates to: " + s.Hints().Request(first)
+	return warning + ". To change the first hold instead, add the new times to this command: " + s.Hints().Request(first)
 }

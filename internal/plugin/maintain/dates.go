@@ -88,17 +88,22 @@ func validateDates(spec *fettlev1alpha1.MaintenanceSpec) error {
 	return nil
 }
 
-// describePlan returns when a request starts and evicts, or "" if it has no dates.
+// describePlan returns when a request starts, evicts and expires, or "" if it has no dates.
 func describePlan(spec *fettlev1alpha1.MaintenanceSpec) string {
-	return text.Join(" and ",
-		text.Prefixed("does not start before ", formatDate(spec.NotBefore)),
-		text.Prefixed("evicts protected pods after ", formatDate(spec.EvictAfter)),
-		text.Prefixed("expires on ", formatDate(spec.Expires)))
+	var facts []string
+	for _, s := range dateSettings(spec) {
+		facts = append(facts, s.fact)
+	}
+	return text.Join("; ", facts...)
 }
 
 // ownDatesAnnotation on a Maintenance lists the flags whose dates were set or removed for its node alone. Without it, a request for one
 // node owns all of its dates, and one for several nodes none.
 const ownDatesAnnotation = "fettle.dev/own-dates"
+
+// ownDateRule explains to the user why a date is kept.
+const ownDateRule = "A command for several nodes does not overwrite a time that was set for a single node. " +
+	"To change that time, repeat the command for the single node"
 
 // ownDates returns the flags whose dates a command for several nodes leaves as they are.
 func ownDates(m *fettlev1alpha1.Maintenance) sets.Set[string] {

@@ -15,7 +15,7 @@ import (
 	"github.com/fettle-dev/fettle/internal/text"
 )
 
-// maxBusyNodes is the number of nodes whose protected pods a command names without -o wide.
+// maxBusyNodes is the number of nodes whose jobs a command names without -o wide.
 const maxBusyNodes = 3
 
 // announceJobs prints the jobs of the nodes, and what the requests do about them.
@@ -25,7 +25,7 @@ func announceJobs(ctx context.Context, s *session.Session, c client.Client, requ
 	chosen := eviction.FleetJobs(&policy.Spec)
 	selectors, invalid := chosen.Parse()
 	if len(invalid) > 0 {
-		s.Warnf("every pod is protected until you correct the FleetPolicy: %v", invalid[0])
+		s.Warnf("the FleetPolicy has an invalid pod selector, so Fettle treats every pod as a job until you correct the selector: %v", invalid[0])
 	}
 	only := ""
 	if len(requests) == 1 {
@@ -37,7 +37,7 @@ func announceJobs(ctx context.Context, s *session.Session, c client.Client, requ
 		each, err = append(each, found), cmp.Or(err, unread)
 	}
 	if err != nil { // the controller protects them anyway
-		s.Warnf("cannot show the protected pods: %v", err)
+		s.Warnf("cannot list the running jobs: %v", err)
 	}
 	jobs := view.MergeJobs(each)
 	busy := fleet.Where(requests, func(m *fettlev1alpha1.Maintenance) bool { return len(jobs.ByNode[m.Spec.NodeName]) > 0 })
@@ -46,26 +46,26 @@ func announceJobs(ctx context.Context, s *session.Session, c client.Client, requ
 	for i, m := range busy {
 		node := m.Spec.NodeName
 		if i < maxBusyNodes || s.Output == session.Wide {
-			s.Warnf("node %s has protected pods: %s", node, jobs.Wait(node).Detail)
+			s.Warnf("%s: jobs are running: %s", node, jobs.Wait(node).Detail)
 		}
 		effects.add(effectOnJobs(m), node)
 		if m.Spec.EvictAfter == nil && (m.Spec.WhenIdle || !maintenance.IsUrgent(m)) {
 			unlimited = cmp.Or(unlimited, m)
 		}
 	}
-	effects.each(func(nodes, effect string) { s.Warnf("on %s, %s", nodes, effect) })
+	effects.each(func(nodes, effect string) { s.Warnf("%s: %s", nodes, effect) })
 	if unlimited != nil {
-		s.Warnf("to evict them on a node that still waits, run: %s", s.Hints().Request(unlimited, "--urgent"))
+		s.Warnf("to evict the jobs of node %s instead of waiting, run: %s", unlimited.Spec.NodeName, s.Hints().Request(unlimited, "--urgent"))
 	}
 }
 
 func effectOnJobs(m *fettlev1alpha1.Maintenance) string {
-	until := text.Prefixed(" until ", formatDate(m.Spec.EvictAfter))
+	until := text.Prefixed(", but only until ", formatDate(m.Spec.EvictAfter))
 	switch {
 	case m.Spec.WhenIdle:
-		return "the request waits for the protected pods without a cordon" + until
+		return "Fettle will wait for the jobs to finish" + until + ". The node is not cordoned meanwhile, so new jobs can start"
 	case maintenance.IsUrgent(m) && until == "":
-		return "--urgent evicts the protected pods unless a PodDisruptionBudget keeps them; to let them finish, add --when-idle"
+		return "--urgent evicts the jobs, unless a PodDisruptionBudget prevents the eviction. To let the jobs finish, add --when-idle"
 	}
-	return "the request waits for the protected pods with a cordon" + until
+	return "Fettle will cordon the node and wait for the jobs to finish" + until
 }

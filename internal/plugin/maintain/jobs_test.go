@@ -27,10 +27,10 @@ func TestAnnounceJobs(t *testing.T) {
 	}{
 		"a service":                    {request{}, nil, "b", ""},
 		"an idle node":                 {request{whenIdle: true}, jobs, "b", ""},
-		"a busy node":                  {request{}, jobs, "a", "node a has protected pods: ns/train\n"},
+		"a busy node":                  {request{}, jobs, "a", "a: jobs are running: ns/train\n"},
 		"urgent":                       {request{urgent: true}, jobs, "a", "--urgent evicts"},
-		"urgent when idle":             {request{urgent: true, whenIdle: true}, jobs, "a", "without a cordon"},
-		"when idle without a selector": {request{whenIdle: true}, nil, "a", "node a has protected pods: ns/train\n"},
+		"urgent when idle":             {request{urgent: true, whenIdle: true}, jobs, "a", "is not cordoned"},
+		"when idle without a selector": {request{whenIdle: true}, nil, "a", "a: jobs are running: ns/train\n"},
 	} {
 		c := fake.NewClientBuilder().WithScheme(scheme).WithObjects(
 			&fettlev1alpha1.FleetPolicy{ObjectMeta: metav1.ObjectMeta{Name: "default"}, Spec: fettlev1alpha1.FleetPolicySpec{PodNonInterruptLabels: test.protected}},

@@ -118,15 +118,15 @@ func TestExitCodeOfAWait(t *testing.T) {
 		code   int
 		want   string
 	}{
-		"no controller":               {succeeded, false, parse("m"), 3, "has not answered"},
+		"no controller":               {succeeded, false, parse("m"), 3, "has not processed"},
 		"answered":                    {succeeded, false, parse("m", active), 0, "kubectl fettle why a"},
 		"rebooted":                    {succeeded, true, parse("m", finished), 0, "a: Succeeded"},
 		"rebooted but still cordoned": {succeeded, true, parse("m", active, finished), 3, "continues"},
 		"reboot failed":               {succeeded, true, parse("m", active, quarantined), 2, "kubectl fettle ticket a"},
 		"reboot cancelled":            {succeeded, true, parse("m", cancelled), 2, "Cancelled"},
-		"reboot after a release":      {succeeded, true, parse("m", awaitsRelease), 2, "runs after the release"},
+		"reboot after a release":      {succeeded, true, parse("m", awaitsRelease), 2, "waits until node a is released"},
 		"its cancellation":            {returned, true, parse("m", awaitsRelease, stopping), 3, ""},
-		"the answer is outdated":      {succeeded, false, parse("m", `{metadata: {generation: 2}, status: {phase: Waiting, observedGeneration: 1}}`), 3, "has not answered"},
+		"the answer is outdated":      {succeeded, false, parse("m", `{metadata: {generation: 2}, status: {phase: Waiting, observedGeneration: 1}}`), 3, "has not processed"},
 		"reboot deleted":              {succeeded, true, parse("m", `metadata: {uid: other}`), 2, "deleted"},
 		"hold drains":                 {onHold, true, parse("m", active), 3, "kubectl fettle why a"},
 		"on hold":                     {onHold, true, parse("m", active, `status: {phase: OnHold}`), 0, "kubectl fettle release a"},

@@ -42,7 +42,7 @@ func (r *request) orders(history map[string][]*fettlev1alpha1.Maintenance, nodes
 	r.extendPlan(all, now)
 	for _, o := range all {
 		if err := r.validate(o); err != nil {
-			return nil, session.Usagef("nothing was changed, because on node %s, %v", o.wanted.Spec.NodeName, err)
+			return nil, session.Usagef("nothing was changed: node %s: %v", o.wanted.Spec.NodeName, err)
 		}
 	}
 	return all, nil
@@ -51,11 +51,11 @@ func (r *request) orders(history map[string][]*fettlev1alpha1.Maintenance, nodes
 func (r *request) validate(o order) error {
 	switch err := validateDates(&o.wanted.Spec); {
 	case err != nil && o.kept != "":
-		return fmt.Errorf("%w; that node keeps %s, so change that first, and name only that node", err, o.kept)
+		return fmt.Errorf("%w. The request keeps %s. %s", err, o.kept, ownDateRule)
 	case err != nil:
-		return fmt.Errorf("%w; the request already has one of these dates, so give both, or set one to %q", err, noDate)
+		return fmt.Errorf("%w. One of these times comes from the existing request. Give both flags, or remove a time with the value %q", err, noDate)
 	case !r.urgent && o.endsProtection():
-		return fmt.Errorf("the %s is urgent, and would evict its jobs now; add --when-idle to let them finish, or --urgent to evict them", r.verb())
+		return fmt.Errorf("the existing %s request is urgent, so this change would evict the jobs now. To let the jobs finish, add --when-idle. To evict the jobs, add --urgent", r.verb())
 	}
 	return nil
 }
@@ -165,52 +165,66 @@ func repeats(m, earlier *fettlev1alpha1.Maintenance) bool {
 
 // setting is a field of the spec that a repeated request can change.
 type setting struct {
-	// name is for the user, and key for the API server. Likewise text, which is empty if the field is unset, and value.
-	name, key, text string
-	value           any
+	// key and value are for the API server.
+	key   string
+	value any
+	// fact tells the user what the value means, and short is the value alone. Both are empty if the field is unset.
+	fact, short string
+	// removal tells the user that the field is no longer set.
+	removal string
 }
 
 func settingsOf(m *fettlev1alpha1.Maintenance) []setting {
-	on := map[bool]string{true: "on"}
-	s := &m.Spec
+	urgency := setting{key: "urgency", value: m.Spec.Urgency, removal: "the request is not urgent"}
+	if maintenance.IsUrgent(m) {
+		urgency.fact = "the request is urgent and ignores maintenance windows"
+		urgency.short = "--urgent"
+	}
+	whenIdle := setting{key: "whenIdle", value: m.Spec.WhenIdle, removal: "the node can be cordoned while jobs run"}
+	if m.Spec.WhenIdle {
+		whenIdle.fact = "the node is not cordoned while Fettle waits for jobs"
+		whenIdle.short = "--when-idle"
+	}
+	return append([]setting{urgency, whenIdle}, dateSettings(&m.Spec)...)
+}
+
+func dateSettings(spec *fettlev1alpha1.MaintenanceSpec) []setting {
+	describe := func(key string, at *metav1.Time, meaning, removal string) setting {
+		return setting{key: key, value: at, fact: text.Prefixed(meaning, formatDate(at)), short: formatDate(at), removal: removal}
+	}
 	return []setting{
-		{"--urgent", "urgency", on[maintenance.IsUrgent(m)], s.Urgency},
-		{"--when-idle", "whenIdle", on[s.WhenIdle], s.WhenIdle},
-		{"--" + notBeforeFlag, "notBefore", formatDate(s.NotBefore), s.NotBefore},
-		{"--" + evictAfterFlag, "evictAfter", formatDate(s.EvictAfter), s.EvictAfter},
-		{"--" + expiresFlag, "expires", formatDate(s.Expires), s.Expires},
+		describe("notBefore", spec.NotBefore, "the work does not start before ", "the start time is removed"),
+		describe("evictAfter", spec.EvictAfter, "jobs are evicted after ", "the eviction time is removed"),
+		describe("expires", spec.Expires, "the request expires if it has not started by ", "the expiry time is removed"),
 	}
 }
 
 // compare returns the edit of an order that repeats a request, and its old and new values for the question.
 func (o order) compare() (e edit, question string) {
 	e.spec = map[string]any{}
-	var results, changes, stays []string
+	var changes, stays []string
 	before := settingsOf(o.earlier)
 	for i, is := range settingsOf(o.wanted) {
-		switch was := before[i].text; {
-		case was == is.text && was != "":
-			stays = append(stays, is.name+" stays "+was)
-		case was == is.text:
-		case is.text == "":
+		switch was := before[i].short; {
+		case was == is.short && was != "":
+			stays = append(stays, is.fact+" (unchanged)")
+		case was == is.short:
+		case was == "":
 			e.spec[is.key] = is.value
-			changes = append(changes, is.name+" is removed (it was "+was+")")
-			results = append(results, is.name+" is removed")
+			changes = append(changes, is.fact+" (new)")
 		default:
 			e.spec[is.key] = is.value
-			changes = append(changes, is.name+" becomes "+is.text+" (it was "+cmp.Or(was, "not set")+")")
-			results = append(results, is.name+" is now "+is.text)
+			changes = append(changes, cmp.Or(is.fact, is.removal)+" (was "+was+")")
 		}
 	}
 	if o.earlier.Spec.Bulk != o.wanted.Spec.Bulk {
 		e.spec["bulk"] = false
-		results = append(results, "it is now a request for this node alone")
-		changes = append(changes, "it becomes a request for this node alone")
+		changes = append(changes, "the request is independent of the requests for the other nodes (new)")
 	}
 	if own := o.wanted.Annotations[ownDatesAnnotation]; !maps.Equal(o.earlier.Annotations, o.wanted.Annotations) {
 		e.annotations = map[string]string{ownDatesAnnotation: own}
 	}
-	e.result = cmp.Or(text.Prefixed("changed: ", strings.Join(results, "; ")), "exists already")
+	e.result = cmp.Or(text.Prefixed("changed: ", strings.Join(changes, "; ")), "already exists")
 	return e, strings.Join(append(changes, stays...), "; ")
 }
 
@@ -227,14 +241,14 @@ func (r *request) submit(ctx context.Context, t *tracker, o order) error {
 	case len(e.spec)+len(e.annotations) > 0:
 		return t.patch(ctx, o.earlier, "", e, "")
 	case maintenance.Acted(o.earlier) && r.namesPlan():
-		t.add(o.earlier, "has begun already, so the times do not apply")
+		t.add(o.earlier, "has already started, so its times were not changed")
 	default:
 		t.add(o.earlier, e.result)
 	}
 	return nil
 }
 
-// nodeGroups collects the nodes about which a command has the same thing to say.
+// nodeGroups collects the nodes for which a command prints the same text.
 type nodeGroups struct {
 	texts []string
 	nodes map[string][]string
@@ -253,9 +267,17 @@ func (g *nodeGroups) add(text, node string) {
 	}
 }
 
-// each calls say for each text, in the order of their first nodes.
-func (g *nodeGroups) each(say func(nodes, text string)) {
+// each calls report for each text, in the order of their first nodes.
+func (g *nodeGroups) each(report func(nodes, text string)) {
 	for _, text := range g.texts {
-		say(operate.DescribeNodes(g.nodes[text]), text)
+		report(lineSubject(g.nodes[text]), text)
 	}
+}
+
+// lineSubject returns the start of a line about nodes: the name of a single node, or the number and the first names of several.
+func lineSubject(nodes []string) string {
+	if len(nodes) == 1 {
+		return nodes[0]
+	}
+	return operate.DescribeNodes(nodes)
 }

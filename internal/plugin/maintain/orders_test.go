@@ -42,7 +42,7 @@ func TestRepeatedRequestChangesOnlyWhatItNames(t *testing.T) {
 		"when idle is false":          {parts{idle}, request{whenIdleGiven: true}, `{"whenIdle":false}`},
 		"urgent alone":                {parts{starts, evicts, expiry, idle}, request{urgent: true}, `{"evictAfter":null,"notBefore":null,"urgency":"Urgent","whenIdle":false}`},
 		"urgent when idle":            {parts{evicts, idle}, request{urgent: true, whenIdle: true, whenIdleGiven: true}, `{"urgency":"Urgent"}`},
-		"only urgent ends protection": {parts{evicts, urgent}, request{dates: dates{evictAfter: none}}, "would evict its jobs now"},
+		"only urgent ends protection": {parts{evicts, urgent}, request{dates: dates{evictAfter: none}}, "would evict the jobs now"},
 		"the merged dates are wrong":  {parts{starts, evicts}, request{dates: dates{notBefore: day(6)}}, "must not be earlier"},
 		"it has begun":                {parts{active, acted}, request{bulk: true, dates: dates{notBefore: day(4)}}, `{}`},
 		"a date that has passed":      {parts{passed, bulk}, request{bulk: true, dates: dates{evictAfter: weekday}}, `{}`},
@@ -57,7 +57,7 @@ func TestRepeatedRequestChangesOnlyWhatItNames(t *testing.T) {
 		"a pool keeps an own date":    {parts{bulk, evicts, spared}, request{bulk: true, dates: dates{notBefore: day(3), evictAfter: day(4)}}, `{"notBefore":"2030-01-03T00:00:00Z"}`},
 		"also one without the mark":   {parts{evicts}, request{bulk: true, dates: dates{notBefore: day(3), evictAfter: day(4)}}, `{"notBefore":"2030-01-03T00:00:00Z"} evict-after`},
 		"also without any date":       {parts{bulk, spared}, request{bulk: true, urgent: true}, `{}`},
-		"an own date in the way":      {parts{bulk, evicts, spared}, request{bulk: true, dates: dates{notBefore: day(6), evictAfter: day(7)}}, "name only that node"},
+		"an own date in the way":      {parts{bulk, evicts, spared}, request{bulk: true, dates: dates{notBefore: day(6), evictAfter: day(7)}}, "repeat the command for the single node"},
 		"also an urgent pool":         {parts{bulk, evicts, idle, spared}, request{bulk: true, urgent: true}, `{"urgency":"Urgent"}`},
 	} {
 		r := test.request
@@ -94,6 +94,30 @@ func TestOnlyARequestForNowPassesOneThatAwaitsARelease(t *testing.T) {
 	} {
 		if got := test.request.repeated(parse("", aReboot), history); (got == nil) != test.isNew {
 			t.Errorf("%s: got %v", name, got)
+		}
+	}
+}
+
+func TestChangedRequestShowsNewAndOldValues(t *testing.T) {
+	earlier := parse("m", aReboot, `spec: {notBefore: "2030-01-02T00:00:00Z", evictAfter: "2030-01-03T00:00:00Z"}`)
+	later := parse("m", aReboot, `spec: {evictAfter: "2030-01-04T00:00:00Z"}`).Spec.EvictAfter
+	start := formatDate(earlier.Spec.NotBefore)
+	eviction := formatDate(earlier.Spec.EvictAfter)
+	for name, test := range map[string]struct {
+		dates dates
+		want  string
+	}{
+		"moved":   {dates{evictAfter: date{at: later, given: true}}, "jobs are evicted after " + formatDate(later) + " (was " + eviction + ")"},
+		"removed": {dates{evictAfter: date{given: true}}, "the eviction time is removed (was " + eviction + ")"},
+		"added":   {dates{expires: date{at: later, given: true}}, "the request expires if it has not started by " + formatDate(later) + " (new)"},
+	} {
+		r := request{requestVerb: reboot, dates: test.dates}
+		e, question := r.change(earlier, time.Time{}).compare()
+		if e.result != "changed: "+test.want {
+			t.Errorf("%s: got the result %q", name, e.result)
+		}
+		if !strings.HasPrefix(question, test.want+"; the work does not start before "+start+" (unchanged)") {
+			t.Errorf("%s: got the question %q", name, question)
 		}
 	}
 }

@@ -1,6 +1,7 @@
 package maintain
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -12,6 +13,7 @@ import (
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/decide/hoststatus"
+	"github.com/fettle-dev/fettle/internal/plugin/advice"
 	"github.com/fettle-dev/fettle/internal/plugin/fleet"
 	"github.com/fettle-dev/fettle/internal/plugin/operate"
 	"github.com/fettle-dev/fettle/internal/plugin/session"
@@ -24,6 +26,8 @@ type faultRelease struct {
 	hosts []*fettlev1alpha1.Host
 	// remaining describes the faults that it cannot end.
 	remaining []string
+	// toReboot is the node of the first of those.
+	toReboot string
 	// held names the nodes that keep their faults, because their hold may have been for other work.
 	held []string
 }
@@ -60,6 +64,7 @@ func (r *faultRelease) add(host *fettlev1alpha1.Host) {
 	}
 	for _, f := range host.Status.Faults {
 		if f.AwaitsReboot() {
+			r.toReboot = cmp.Or(r.toReboot, host.Name)
 			r.remaining = append(r.remaining, fmt.Sprintf("check %s of node %s still finds %s", f.Check, host.Name, f.Describe()))
 		}
 	}
@@ -97,19 +102,20 @@ func (r *faultRelease) describe() string {
 		return ""
 	}
 	slices.Sort(reasons)
-	return fmt.Sprintf("end the remembered faults (%s) of %s", strings.Join(slices.Compact(reasons), ", "), operate.DescribeNodes(r.nodes()))
+	return fmt.Sprintf("mark the faults (%s) of %s as repaired", strings.Join(slices.Compact(reasons), ", "), operate.DescribeNodes(r.nodes()))
 }
 
 // apply requests the end of the faults that the user has confirmed.
 func (r *faultRelease) apply(ctx context.Context, t *tracker, user string) error {
 	for _, node := range r.held {
-		t.s.Warnf("this ends only the hold of node %s, which also has a remembered fault; if that is repaired, also run: %s", node, t.s.Hints().ReleaseFaults(node))
+		t.s.Warnf("%s: this command ends only the hold. The node also has a fault that stays open until you mark it as repaired. If the fault is repaired, also run: %s",
+			node, t.s.Hints().ReleaseFaults(node))
 	}
 	for _, host := range r.hosts {
 		if patch := hoststatus.ReleasePatchWith(host, fleet.FaultReleaseNames(host, user)); patch != nil {
 			err := t.writer().Patch(ctx, host.DeepCopy(), client.RawPatch(types.MergePatchType, patch), operate.FieldOwner)
 			if apierrors.IsForbidden(err) {
-				t.s.Warnf("node %s has no quarantine, so its faults would end without verification; the role fettle-on-call allows that", host.Name)
+				t.s.Warnf("%s: marking the faults as repaired needs the role fettle-on-call, because Fettle verifies a repair only on a quarantined node", host.Name)
 			}
 			if err != nil {
 				return fmt.Errorf("release the faults of node %s: %w", host.Name, err)
@@ -117,7 +123,7 @@ func (r *faultRelease) apply(ctx context.Context, t *tracker, user string) error
 		}
 		for _, f := range hoststatus.Releasable(host) {
 			if !t.s.DryRun {
-				t.printf("host/%s released from %s", host.Name, f.Describe())
+				t.printf("host/%s fault marked as repaired: %s", host.Name, f.Describe())
 			}
 		}
 	}
@@ -145,7 +151,7 @@ func (r *faultRelease) await(ctx context.Context, t *tracker) error {
 }
 
 // failure returns an error if a remembered fault stays open.
-func (r *faultRelease) failure() error {
+func (r *faultRelease) failure(hints advice.Hints) error {
 	if len(r.remaining) == 0 {
 		return nil
 	}
@@ -153,5 +159,6 @@ func (r *faultRelease) failure() error {
 	if more := len(r.remaining) - 1; more > 0 {
 		first += " (and " + fleet.Count(more, "other fault") + ")"
 	}
-	return session.Exit(session.ExitAttention, fmt.Errorf("%s; reboot the node, then repeat this command", first))
+	command := hints.Plugin("reboot", r.toReboot, "--reason=clear a fault")
+	return session.Exit(session.ExitAttention, fmt.Errorf("the fault stays open, because %s. Reboot the node, then repeat the release. To reboot the node, run: %s", first, command))
 }

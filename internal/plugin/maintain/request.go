@@ -81,7 +81,7 @@ var (
 With --urgent and one node, and without --not-before and --when-idle, only the drain waits for the budget, and not the cordon.`,
 		example: `  kubectl fettle hold gpu-17 --reason="replace DIMM B2" --urgent --wait
   kubectl fettle hold -l example.com/rack=r12 --reason=recabling --not-before="Thu 08:00" --evict-after="Thu 10:00"`,
-		effect: "drain %s, and keep the cordon until you release it", goal: onHold,
+		effect: "drain %s, and keep the cordon until you run the release command", goal: onHold,
 	}
 )
 
@@ -203,12 +203,12 @@ func (r *request) skipDone(s *session.Session, existing []fettlev1alpha1.Mainten
 	if last := times[len(times)-1]; last.After(times[0]) {
 		when = "between " + moment.Format(times[0]) + " and " + moment.Format(last)
 	}
-	done := operate.DescribeNodes(slices.Sorted(maps.Keys(ended)))
+	done := lineSubject(slices.Sorted(maps.Keys(ended)))
 	if !leavesOut {
-		s.Warnf("a %s for this reason has already succeeded on %s %s, and is repeated", r.verb(), done, when)
+		s.Warnf("%s: a %s with the same --reason already succeeded %s. This command requests another %[2]s", done, r.verb(), when)
 		return nodes
 	}
-	s.Warnf("leaving out %s, where a %s for this reason succeeded %s; to repeat it, give another reason", done, r.verb(), when)
+	s.Warnf("%s: skipped, because a %s with the same --reason already succeeded %s. To repeat the %[2]s, give another --reason", done, r.verb(), when)
 	return slices.DeleteFunc(slices.Clone(nodes), func(node string) bool { return !ended[node].IsZero() })
 }
 

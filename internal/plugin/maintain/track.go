@@ -198,18 +198,19 @@ func (t *tracker) await(ctx context.Context, what string, fallback *goal) error 
 	failed = cmp.Or(t.first(func(e *entry) bool { return e.outcome == missed && e.Quarantines() }), failed)
 	switch hints := t.s.Hints(); {
 	case errors.Is(err, session.ErrTimeout) && !isAnswered(open.Maintenance):
-		err = session.Exit(session.ExitTimeout, fmt.Errorf("the controller has not answered Maintenance %s within %s; it stays queued; check the controller with: %s",
+		err = session.Exit(session.ExitTimeout, fmt.Errorf("the controller has not processed Maintenance %s within %s. The request stays queued. To check the controller, run: %s",
 			open.Name, timeout, hints.Plugin("status")))
 	case errors.Is(err, session.ErrTimeout):
-		err = session.TimedOut(err, timeout, fmt.Sprintf("Maintenance %s is %s, and continues", open.Name, open.state), hints.Plugin("why", open.Spec.NodeName))
+		err = session.TimedOut(err, timeout, fmt.Sprintf("Maintenance %s continues, and its state is %s", open.Name, open.state), hints.Plugin("why", open.Spec.NodeName))
 	case err == nil && failed != nil && failed.Quarantines():
-		err = session.Exit(session.ExitAttention, fmt.Errorf("node %s stays in quarantine%s; see: %s",
+		err = session.Exit(session.ExitAttention, fmt.Errorf("node %s stays in quarantine%s. To see what to repair, run: %s",
 			failed.Spec.NodeName, text.Prefixed(": ", failed.detail), hints.Plugin("ticket", failed.Spec.NodeName)))
 	case err == nil && failed != nil:
-		err = session.Exit(session.ExitAttention, fmt.Errorf("the Maintenance %s is %s; see: %s", failed.Name, failed.state, hints.Plugin("history", failed.Spec.NodeName)))
+		err = session.Exit(session.ExitAttention, fmt.Errorf("the Maintenance %s did not have the requested result (state: %s). For details, run: %s",
+			failed.Name, failed.state, hints.Plugin("history", failed.Spec.NodeName)))
 	case err == nil && postponed != nil:
-		err = session.Exit(session.ExitAttention, fmt.Errorf("the Maintenance %s is %s, and runs after the release of its node; see what is left with: %s",
-			postponed.Name, postponed.state, hints.Plugin("status")))
+		err = session.Exit(session.ExitAttention, fmt.Errorf("the Maintenance %s has not started, and waits until node %s is released. To see the remaining work, run: %s",
+			postponed.Name, postponed.Spec.NodeName, hints.Plugin("status")))
 	case err == nil:
 		t.printHints()
 	}
@@ -251,7 +252,7 @@ func (t *tracker) refresh(ctx context.Context, g *goal) error {
 		if !exists {
 			e.outcome = g.deleted
 			e.state = "deleted"
-			t.printf("%s: %s", e.Spec.NodeName, e.state)
+			t.printf("%s: Maintenance %s was deleted", e.Spec.NodeName, e.Name)
 			continue
 		}
 		e.Maintenance = &all[i]
@@ -284,7 +285,7 @@ func (t *tracker) printProgress(e *entry, history []*fettlev1alpha1.Maintenance)
 	m := fleet.SummarizeMaintenance(e.Maintenance)
 	hasNode := func(other *fettlev1alpha1.Maintenance) bool { return maintenance.Cordons(other) || other.Active() }
 	if i := slices.IndexFunc(history, hasNode); i >= 0 && !m.Released.IsZero() {
-		m.Message = fmt.Sprintf("the quarantine %s has ended, but Maintenance %s still has the node", m.Name, history[i].Name)
+		m.Message = fmt.Sprintf("the quarantine %s has ended, but Maintenance %s still keeps the node out of service", m.Name, history[i].Name)
 	}
 	if e.outcome == pending && e.state == "" && !isAnswered(e.Maintenance) && maintenance.IsPending(e.Maintenance) { // it still has the old dates
 		return
@@ -308,7 +309,7 @@ func (t *tracker) printHints() {
 	if slices.ContainsFunc(t.entries, func(e *entry) bool {
 		return e.Status.WaitingFor != nil && e.Status.WaitingFor.Reason == string(planner.WindowClosed)
 	}) {
-		t.printf("If it cannot wait for the window, repeat the command with --urgent. Without dates and --when-idle, that evicts the jobs now.")
+		t.printf("To ignore maintenance windows and freezes, repeat the command with --urgent. --urgent alone evicts running jobs. To let the jobs finish, also add --when-idle.")
 	}
 	next := []string{"status"}
 	if len(t.entries) == 1 {
@@ -318,7 +319,7 @@ func (t *tracker) printHints() {
 	case !t.options.wait:
 		t.printf("To see the progress, run: %s", t.s.Hints().Plugin(next...))
 	case len(t.entries) == 1 && t.entries[0].Status.Phase == fettlev1alpha1.MaintenanceOnHold:
-		t.printf("When the work is done, run: %s", t.s.Hints().Plugin("release", t.entries[0].Spec.NodeName))
+		t.printf("When your work on the node is done, run: %s", t.s.Hints().Plugin("release", t.entries[0].Spec.NodeName))
 	}
 }
 

@@ -23,7 +23,7 @@ func (t *tracker) printResults() {
 	if t.summary == nil {
 		return
 	}
-	t.summary.results.each(func(nodes, result string) { t.printf("The Maintenance of %s: %s", nodes, result) })
+	t.summary.results.each(func(nodes, result string) { t.printf("%s: Maintenance %s", nodes, result) })
 	t.summary.results = nodeGroups{}
 }
 
@@ -52,7 +52,7 @@ func (t *tracker) printSummary() {
 	case !sum.hasStates:
 		states.each(func(nodes, state string) { t.printf("%s: %s%s", nodes, state, text.Prefixed(": ", details[state])) })
 	case done > sum.reached:
-		t.printf("%d of %d done", done, len(t.entries))
+		t.printf("%d of %d nodes done", done, len(t.entries))
 	}
 	sum.hasStates, sum.reached = true, done
 }

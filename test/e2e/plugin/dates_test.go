@@ -40,11 +40,11 @@ func TestSecurityUpdateByFriday(t *testing.T) {
 	onBusy := strings.NewReplacer("gpu-17", busy, "gpu-18", busy).Replace
 	move, spare, spareForGood := commands[1]+" -y", onBusy(commands[2])+" -y", onBusy(commands[3])+" -y"
 
-	expectCode(t, c.shell(t, commands[0]+" --dry-run"), 0, "evicts protected pods after Fri ", " 12:00 ")
+	expectCode(t, c.shell(t, commands[0]+" --dry-run"), 0, "jobs are evicted after Fri ", " 12:00 ")
 	reboot += " --evict-after 3d" // the later flag wins, so that the test also passes just before noon on a Friday
 	expectCode(t, c.shell(t, reboot+" --not-before 1d"), 0, "does not start before", "Waiting (Scheduled)")
 	c.expectNode(t, f, 0, false, 0)
-	expectCode(t, c.shell(t, reboot+" --not-before none"), 0, "--not-before is removed")
+	expectCode(t, c.shell(t, reboot+" --not-before none"), 0, "start time is removed")
 	c.awaitOutput(t, []string{"history", idle}, "reboot: Succeeded")
 	c.awaitOutput(t, []string{"why", busy}, "fettle-system/job", "evicted after")
 	contains(t, c.outputOf(t, "plan", "-f", manifestFile(t, `{apiVersion: fettle.dev/v1alpha1, kind: Maintenance, metadata: {generateName: m-},
@@ -52,25 +52,25 @@ func TestSecurityUpdateByFriday(t *testing.T) {
 	inOrder(t, c.shell(t, hosts).Stdout, "kernel", "6.8.0-31", busy, "6.8.0-50", idle)
 	contains(t, c.outputOf(t, "hosts", "-o", "json"), `"kernel": "6.8.0-31"`, `"gpuDrivers"`, `"kernels"`)
 
-	expectCode(t, c.shell(t, move), 0, "--evict-after becomes Fri ", " 18:00 ", "--when-idle stays on")
-	expectCode(t, c.shell(t, spare), 0, "--evict-after is now Mon ")
-	expectCode(t, c.shell(t, spareForGood), 0, "--evict-after is removed")
+	expectCode(t, c.shell(t, move), 0, "jobs are evicted after Fri ", " 18:00 ", "waits for jobs (unchanged)")
+	expectCode(t, c.shell(t, spare), 0, "changed: jobs are evicted after Mon ")
+	expectCode(t, c.shell(t, spareForGood), 0, "eviction time is removed")
 	expectCode(t, c.shell(t, reboot), 0, "keeps --evict-after none")
 	expectCode(t, c.shell(t, status), 0, "CVE-2027-1234: 1 of 2 done, 1 waiting")
 
-	expectCode(t, c.shell(t, reboot+" --expires 2s"), 0, "--expires is now")
+	expectCode(t, c.shell(t, reboot+" --expires 2s"), 0, "changed: the request expires")
 	c.awaitOutput(t, []string{"why", busy}, "has not run")
 	expectCode(t, c.shell(t, status), 2, "Needs a person", "expired without running", busy)
 	c.expectNode(t, f, 1, false, 0)
 
-	expectCode(t, c.shell(t, reboot+" --evict-after 2s"), 0, "leaving out node "+idle, "created")
+	expectCode(t, c.shell(t, reboot+" --evict-after 2s"), 0, idle+": skipped", "created")
 	await.For(t, "the eviction", func(ctx context.Context) error {
 		if err := c.Client.Get(ctx, client.ObjectKeyFromObject(job), job); err != nil || job.DeletionTimestamp != nil {
 			return client.IgnoreNotFound(err)
 		}
 		return errors.New("the job runs")
 	})
-	expectCode(t, c.shell(t, reboot), 0, "has passed, and stays", "exists already")
+	expectCode(t, c.shell(t, reboot), 0, "the eviction time has passed", "already exists")
 	must.NoError(t, client.IgnoreNotFound(c.Client.Delete(t.Context(), job, client.GracePeriodSeconds(0))))
 	c.awaitOutput(t, []string{"history", busy}, "reboot: Succeeded")
 	c.awaitOutput(t, []string{"status"}, "Nothing needs a person")
@@ -102,8 +102,8 @@ func TestPlanATechniciansVisit(t *testing.T) {
 	inOrder(t, c.shell(t, list).Stdout, node, "r12", "not before")
 	inOrder(t, c.shell(t, ticket).Stdout, "replace the fan", "FAN3", "jobs keep running", "Rack:", "r12", "Planned hold:", "not before", "evicted after")
 
-	expectCode(t, c.shell(t, commands[2]+" -y"), 0, "--evict-after becomes", "--not-before stays")
-	expectCode(t, c.shell(t, commands[3]+" -y"), 0, "--evict-after is removed", "Waiting (Scheduled)")
+	expectCode(t, c.shell(t, commands[2]+" -y"), 0, "changed: jobs are evicted after", "(unchanged)")
+	expectCode(t, c.shell(t, commands[3]+" -y"), 0, "eviction time is removed", "Waiting (Scheduled)")
 	expectCode(t, c.shell(t, hold+" --not-before 1s --wait"), 0)
 	contains(t, c.shell(t, list).Stdout, "FanRedundancyLost", "hold: replace the fan")
 	contains(t, c.shell(t, ticket+" --wait").Stdout, "Safe to switch off:  yes", "replace the fan")

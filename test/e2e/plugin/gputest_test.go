@@ -38,11 +38,11 @@ func TestOnCallTestsGPUs(t *testing.T) {
 	expectCode(t, run("hold", held, "--reason=jobs fail", "--wait", "-y"), 0)
 	expectCode(t, test(held, "--reason=jobs fail", "--wait"), 0, "does not delay the test", "2 of 2 GPUs passed", fleet.GPUAddress(1), "GB/s")
 	c.expectNode(t, f, 0, true, 0)
-	expectCode(t, test("-l", "pool=load", "--reason=all", "--wait"), 2, "waits until the hold", "cannot be tested", "wrong data", "NotTested: 2 nodes", "Failed: 1 node",
+	expectCode(t, test("-l", "pool=load", "--reason=all", "--wait"), 2, "waits until the node is released", "cannot be tested", "wrong data", "NotTested: 2 nodes", "Failed: 1 node",
 		"kubectl fettle ticket "+weak)
 	c.expectNode(t, f, 1, false, 0)
 	c.expectNode(t, f, 2, true, 0)
-	expectCode(t, test(held, weak, "--reason=again", "--wait"), 2, "runs after the release")
+	expectCode(t, test(held, weak, "--reason=again", "--wait"), 2, "waits until node "+held+" is released")
 	expectCode(t, run("cancel", weak, "--wait", "-y"), 0)
 
 	expectCode(t, run("history", untestable, "-o", "wide"), 0, "Cancelled (NotTested)", "MIG divides")

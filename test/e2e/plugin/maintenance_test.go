@@ -69,7 +69,7 @@ func TestRebootHoldAndCancel(t *testing.T) {
 	pod := c.addGuardedPod(t, "maintain", node)
 	c.outputOf(t, "hold", node, "--reason=replace DIMM", "-y")
 	c.awaitOutput(t, []string{"why", node}, "State: Maintenance (Draining", "maintain-0", "For PodDisruptionBudget")
-	expectCode(t, c.run(t, "hold", node, "--reason=replace DIMM", "-y", "--wait", "--timeout=1ms"), 3, "exists already", "kubectl fettle why "+node)
+	expectCode(t, c.run(t, "hold", node, "--reason=replace DIMM", "-y", "--wait", "--timeout=1ms"), 3, "already exists", "kubectl fettle why "+node)
 	must.NoError(t, c.Client.Delete(t.Context(), pod, client.GracePeriodSeconds(0)))
 	contains(t, c.outputOf(t, "hold", node, "--reason=replace DIMM", "-y", "--wait"), "OnHold", "kubectl fettle release "+node)
 	c.expectNode(t, f, 0, true, 1)
@@ -120,7 +120,7 @@ func TestFreezeDelaysPlannedWork(t *testing.T) {
 	contains(t, c.outputOf(t, "reboot", node, "--reason=kernel", "-y"), "Waiting (WindowClosed)", frozen, "expiry is paused", "--urgent")
 	contains(t, c.outputOf(t, "why", node), "takes pods", frozen)
 	c.expectNode(t, f, 0, false, 0)
-	contains(t, c.outputOf(t, "reboot", node, "--reason=kernel", "--urgent", "--wait", "-y"), "--urgent is now on", "Succeeded")
+	contains(t, c.outputOf(t, "reboot", node, "--reason=kernel", "--urgent", "--wait", "-y"), "changed: the request is urgent", "Succeeded")
 	c.expectNode(t, f, 0, false, 1)
 }
 

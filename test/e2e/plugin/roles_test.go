@@ -93,7 +93,7 @@ func TestRolesOfTheChart(t *testing.T) {
 	must.NoError(t, nodes.ClearCheck(t.Context(), 0, "kernel-log"))
 	expectCode(t, runAs(operator, "hold NODE --reason=r -y"), 0)
 	expectCode(t, runAs(operator, "release NODE -y"), 0, "only the hold")
-	expectCode(t, runAs(operator, "release NODE -y"), 0, "released from HardwareError")
+	expectCode(t, runAs(operator, "release NODE -y"), 0, "marked as repaired: HardwareError")
 	for _, line := range []string{
 		"logs NODE tuning", "support-bundle --file=-", "join NODE", "retry NAME -y", "pause NAME -y", "resume NAME -y",
 		"node ignore NODE -y", "node unignore NODE -y", "rollback NAME -y", "package rerun tuning --nodewright NAME --node NODE -y",

@@ -39,8 +39,8 @@ func TestTicketAndVerifiedRelease(t *testing.T) {
 	c.awaitOutput(t, []string{"ticket", node}, broken.Serial, "only pods of DaemonSets", "Quarantined", "Xid 79", "reboot at", "kubectl fettle release "+node)
 	inOrder(t, c.awaitOutput(t, []string{"ticket"}, " yes ").Stdout, node, "technician", "yes", "GPULost", broken.Serial)
 	inOrder(t, c.awaitOutput(t, []string{"repairs", "list"}, " yes ").Stdout, "SAFE TO SWITCH OFF", node, "yes", "GPULost", "kubectl fettle ticket")
-	expectCode(t, c.run(t, "release", node), 1, "still has a fault: gpu-devices reports GPULost. Continue?")
-	expectCode(t, c.run(t, "release", node, "--force"), 1, "will repair or quarantine it again", "silence "+node+" GPULost --part "+broken.Serial, "Continue?")
+	expectCode(t, c.run(t, "release", node), 1, "still has a fault: gpu-devices reports GPULost", "Continue?")
+	expectCode(t, c.run(t, "release", node, "--force"), 1, "will repair or quarantine the node again", "silence "+node+" GPULost --part "+broken.Serial, "Continue?")
 
 	must.NoError(t, f.ReplacePart(t.Context(), 0, fleet.GPUAddress(0)))
 	expectCode(t, c.run(t, "release", node, "--wait", "-y"), 2, "still has a fault", "changed from", "has not changed", "stays in quarantine")

@@ -45,7 +45,7 @@ func TestOnCallOverrulesAFalseAlarm(t *testing.T) {
 		t.Errorf("a single run ignores the silence: %s", out)
 	}
 
-	sound.fettle("release gpu-17 --wait"+onCall, 0, "released from XidFatal")
+	sound.fettle("release gpu-17 --wait"+onCall, 0, "marked as repaired: XidFatal")
 	sound.fettle("silence end "+c.kubectl("get", "silences", "--output=name")+onCall, 0, "ended")
 	sound.run("timeout 300 sh -c 'while grep -q expires /var/lib/fettle/health.json; do sleep 0.2; done'")
 	sound.log.Print("NVRM: Xid (PCI:0000:61:00): 54, pid=4711, Auxiliary power is not connected")

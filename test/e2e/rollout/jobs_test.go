@@ -41,7 +41,7 @@ func worksAroundJobs(t *testing.T, f *fleet) {
 	f.assertRanOnce(t, f.names...)
 
 	pod = f.startJob(t, "second", busy)
-	must.NoError(t, f.pluginPrints(t, fmt.Sprintf("reboot %s %s --reason=kernel --when-idle -y", busy, idle), "has protected pods: default/"+pod)(t.Context()))
+	must.NoError(t, f.pluginPrints(t, fmt.Sprintf("reboot %s %s --reason=kernel --when-idle -y", busy, idle), "jobs are running: default/"+pod)(t.Context()))
 	await.For(t, "the idle node to reboot while the busy one stays in service", maintenanceIs(idle, "Succeeded"),
 		maintenanceIs(busy, "Waiting/NonInterruptPodsRunning"), f.TakesPods(busy, true), f.Tainted(busy, taint, true))
 	await.For(t, "why to name the job", f.pluginPrints(t, "why "+busy, pod))
