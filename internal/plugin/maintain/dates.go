@@ -60,9 +60,9 @@ func (d *dates) addDateFlags(cmd *cobra.Command) {
 		cmd.Flags().Var(value, name, usage)
 		_ = cmd.RegisterFlagCompletionFunc(name, cobra.NoFileCompletions) // the flag exists
 	}
-	add(&d.notBefore, notBeforeFlag, "Leave the nodes in service until this time")
-	add(&d.evictAfter, evictAfterFlag, "Wait for protected pods until this time, and then evict them")
-	add(&d.expires, expiresFlag, "Cancel the request if it has not started by this time (default: 7d after the other times, not counting freezes, pauses, holds and quarantines)")
+	add(&d.notBefore, notBeforeFlag, "Do not cordon or drain the nodes before this time")
+	add(&d.evictAfter, evictAfterFlag, "Wait for jobs until this time, and then evict them")
+	add(&d.expires, expiresFlag, "Cancel the request if it has not started by this time (default: after 7d of waiting, counted from --not-before or --evict-after if given; freezes, pauses, holds and quarantines do not count)")
 }
 
 // dateField joins a flag and its field in a spec.

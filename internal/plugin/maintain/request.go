@@ -36,38 +36,49 @@ func (v requestVerb) verb() string { return fleet.Verb(v.step.Action()) }
 
 const requestHelp = `
 
-The command creates one Maintenance per node. They start within the budget of the FleetPolicy and, unless they are
-urgent, in its windows. A command for several nodes leaves out those on which it has succeeded; to run it there again,
-give another reason.
+When the work starts:
+  The command creates one request for each node, as a Maintenance object. A request waits for the budget, which is the
+  number of nodes that the FleetPolicy allows to be unavailable at once. Without --urgent, a request also waits for a
+  maintenance window of the FleetPolicy, and for the end of a freeze (a period without planned work).
 
-To change a request that waits, repeat the command with the same reason and the flags to change. The others keep their
-values. "none" removes a time, and --when-idle=false that flag. --urgent without --not-before, --evict-after and
---when-idle removes all three. A command for several nodes keeps a time that was set for one node alone.
+  If a person or another tool has cordoned a node, someone may be working on that node. The request therefore waits
+  until the cordon is an hour old. This wait does not apply with --urgent, or if you name a single node.
 
-Jobs are protected: the pods that the FleetPolicy selects, and all others that are no services. The node is cordoned,
-and drained when they have finished. With --when-idle, it is not cordoned until then. --urgent without --when-idle
-evicts them. With --evict-after, every request waits for them until that time, and no longer. From then on it goes
-before planned work that only waits for jobs.
+Running jobs:
+  A job is a pod that the FleetPolicy protects, or any other pod that is not part of a service. Other commands also
+  call jobs "protected pods". By default, Fettle cordons the node, waits until the jobs finish, and drains the node.
+    --when-idle    Fettle does not cordon the node until no job runs there. New jobs can start meanwhile.
+    --evict-after  Fettle waits for the jobs until this time, and then evicts them. From this time on, the request
+                   goes before other planned work that is waiting for jobs.
+    --urgent       Fettle evicts the jobs without waiting, unless you also give --when-idle or --evict-after.
 
-` + moment.Help + `
+Changing a request:
+  To change a request that is waiting, repeat the command with the same --reason and the flags to change. Flags that
+  you leave out keep their values. To remove a time, give the value "none". To remove --when-idle, give
+  --when-idle=false. --urgent removes --not-before, --evict-after and --when-idle, unless you give one of these three.
 
-If a person or another tool has cordoned a node, the work waits until that cordon is an hour old. It does not wait if it
-is urgent, or if you name only that node.
+  A command for several nodes keeps any time that was set for a single node. Such a command also skips the nodes on
+  which the same work with the same --reason has succeeded. To repeat the work on those nodes, give another --reason.
 
-It returns when the controller has answered. For more than five nodes it prints a summary, unless you add -o wide. With
---wait, it exits with 2 if a Maintenance ends in another way or only those remain that wait for a release, and with 3 if
-the timeout expires.`
+Output and exit codes:
+  Without --wait, the command returns when the controller has processed the requests. For more than five nodes, the
+  command prints a summary; -o wide prints each node. With --wait, the exit code is 2 if a request does not succeed,
+  or if all remaining requests wait for the release of their nodes. The exit code is 3 if --timeout expires.
+
+` + moment.Help
 
 // technicianHelp is for the commands that change the host.
 const technicianHelp = `
-A node that is on hold or quarantined follows after its release. If you name only that node, the work starts at once, and
-the node stays on hold or quarantined.`
+
+If a node is on hold or quarantined, a technician may be working on the node. The request therefore waits until the
+node is released. If you name a single node, the request does not wait, and the node stays on hold or quarantined.`
 
 var (
 	reboot = requestVerb{
 		step:  fettlev1alpha1.MaintenanceStep{Reboot: &fettlev1alpha1.EmptyStep{}},
 		short: "Drain, reboot and verify nodes",
-		long:  "Drain nodes, reboot them, and uncordon each when it is as healthy as before. A node that is not is quarantined." + technicianHelp,
+		long: `Drain and reboot nodes. After the reboot, Fettle verifies that the node is as healthy as before, and uncordons the node.
+A node that is less healthy is quarantined: the node stays cordoned until you run "kubectl fettle release".` + technicianHelp,
 		example: `  kubectl fettle reboot gpu-17 --reason=firmware --wait
   kubectl fettle reboot -l pool=training --reason=kernel --when-idle
   kubectl fettle reboot -l pool=training --reason=CVE-2027-1234 --urgent
@@ -77,8 +88,11 @@ var (
 	hold = requestVerb{
 		step:  fettlev1alpha1.MaintenanceStep{Hold: &fettlev1alpha1.EmptyStep{}},
 		short: "Drain nodes and keep them cordoned until they are released",
-		long: `Drain nodes and keep them cordoned, for example to replace a part. The hold lasts until "kubectl fettle release".
-With --urgent and one node, and without --not-before and --when-idle, only the drain waits for the budget, and not the cordon.`,
+		long: `Drain nodes and keep them cordoned, for example to replace a part. A node stays on hold until you run
+"kubectl fettle release".
+
+To keep new pods off a node that may be faulty, name that single node and add --urgent, without --not-before or
+--when-idle. Fettle then cordons the node without waiting for the budget (see below). The drain still waits.`,
 		example: `  kubectl fettle hold gpu-17 --reason="replace DIMM B2" --urgent --wait
   kubectl fettle hold -l example.com/rack=r12 --reason=recabling --not-before="Thu 08:00" --evict-after="Thu 10:00"`,
 		effect: "drain %s, and keep the cordon until you run the release command", goal: onHold,
@@ -125,10 +139,10 @@ func (v requestVerb) command(s *session.Session) *cobra.Command {
 		},
 	}
 	r.addFlags(cmd, "Why the work is needed (required)", v.goal.until)
-	cmd.Flags().BoolVar(&r.urgent, "urgent", false, "Do not wait for windows, freezes or protected pods; the budget and --when-idle still apply")
-	cmd.Flags().BoolVar(&r.whenIdle, "when-idle", false, "Leave each node in service until it has no protected pods")
+	cmd.Flags().BoolVar(&r.urgent, "urgent", false, "Ignore maintenance windows and freezes, and evict jobs; the budget, --when-idle and --evict-after still apply")
+	cmd.Flags().BoolVar(&r.whenIdle, "when-idle", false, "Do not cordon a node until no job runs there")
 	r.addDateFlags(cmd)
-	cli.DurationVar(cmd.Flags(), &r.drainTimeout, "drain-timeout", 0, "Cancel the request if the pods have not left within this time; 0 means no limit")
+	cli.DurationVar(cmd.Flags(), &r.drainTimeout, "drain-timeout", 0, "Cancel the request if the drain takes longer than this; 0 means no limit")
 	if v.step.TestGPUs != nil {
 		cli.DurationVar(cmd.Flags(), &r.duration, "duration", r.duration, "How long the GPUs are under load, from 1s to 4h")
 	}

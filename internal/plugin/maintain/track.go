@@ -61,7 +61,7 @@ var (
 		}
 		return reachedIf(m.Status.Phase == fettlev1alpha1.MaintenanceOnHold && !maintenance.HasNewPods(m))
 	}}
-	returned = goal{until: "the Maintenances have given their nodes back", deleted: reached, check: func(m *fettlev1alpha1.Maintenance) outcome {
+	returned = goal{until: "the Maintenances have ended and removed their cordons", deleted: reached, check: func(m *fettlev1alpha1.Maintenance) outcome {
 		stays := m.Quarantines() && !maintenance.ReleasePending(m) && !fleet.IsForced(m)
 		if end := m.Status.ReleaseReason; stays || end == fettlev1alpha1.ReleasedNodeDeleted || end == fettlev1alpha1.ReleasedSuperseded {
 			return missed

@@ -24,9 +24,9 @@ func Format(t time.Time) string {
 }
 
 // Help describes what Parse reads.
-const Help = `A time is "2027-01-08 10:00", a date, a weekday as in "Thu 10:00", RFC 3339, RFC 1123 with or without its weekday as in
-"8 Jan 2027 10:00:00 GMT", or a duration such as 3d. It is local unless it ends in a zone, such as UTC, +01:00 or
-Europe/Berlin.`
+const Help = `A time can be a date with or without a time of day ("2027-01-08 10:00"), a weekday ("Thu 10:00"), or a duration from
+now (3d). RFC 3339 and RFC 1123 ("8 Jan 2027 10:00:00 GMT") also work. A time is in your local time zone, unless you
+add a zone such as UTC, +01:00 or Europe/Berlin.`
 
 // Direction is whether a weekday or a duration counts forwards or backwards from now.
 type Direction int
