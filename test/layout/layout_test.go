@@ -81,7 +81,10 @@ func TestDependencyBoundaries(t *testing.T) {
 		},
 		{name: "storms are found without harm, repairs or tickets", from: below("decide", "storms"), forbidden: below("decide", "harm", "repair", "ticket")},
 		{name: "no decision imports the view that builds its input", from: below("decide"), except: below("decide", "view"), forbidden: below("decide", "view")},
-		{name: "the fleet is loaded without its reports", from: below("plugin", "fleet"), forbidden: below("plugin", "advice", "history", "tickets", "status", "why")},
+		{
+			name: "the fleet is loaded without its reports", from: below("plugin", "fleet"), except: below("plugin", "fleet/fleettest"),
+			forbidden: below("plugin", "advice", "history", "tickets", "status", "why"),
+		},
 		{name: "advice imports no report", from: below("plugin", "advice"), forbidden: below("plugin", "history", "tickets", "status", "why")},
 		{name: "the scheduler does not link the executor", from: scheduler, forbidden: executor},
 		{name: "the executor does not link the scheduler", from: executor, forbidden: scheduler},
