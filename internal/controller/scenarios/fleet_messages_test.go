@@ -10,6 +10,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/fettle-dev/fettle/internal/decide/maintenance"
+	"github.com/fettle-dev/fettle/internal/plugin/advice"
 	plugin "github.com/fettle-dev/fettle/internal/plugin/fleet"
 	"github.com/fettle-dev/fettle/internal/plugin/status"
 	"github.com/fettle-dev/fettle/internal/plugin/tickets"
@@ -25,8 +26,8 @@ func (g *gpuFleet) messagesAbout(i int) (all string, ready bool) {
 	must.NoError(g.t, err)
 	g.loader.LoadDrains(g.t.Context(), o, "")
 	o.NodePods = g.loader.LoadNodePods(g.t.Context(), o, g.Name(i))
-	why, _ := why.Node(o, g.Name(i), plugin.Hints{})
-	outputs := []any{why, status.Of(o, plugin.Hints{}), tickets.Of(o, g.Name(i), "", plugin.Hints{}), o.ListMaintenances(false)}
+	why, _ := why.Node(o, g.Name(i), advice.Hints{})
+	outputs := []any{why, status.Of(o, advice.Hints{}), tickets.Of(o, g.Name(i), "", advice.Hints{}), o.ListMaintenances(false)}
 	for n := range o.Nodes {
 		if node := &o.Nodes[n]; node.Name == g.Name(i) {
 			outputs = append(outputs, node.Status.Conditions)

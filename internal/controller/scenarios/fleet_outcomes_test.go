@@ -13,6 +13,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/sets"
 
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
+	"github.com/fettle-dev/fettle/internal/plugin/advice"
 	plugin "github.com/fettle-dev/fettle/internal/plugin/fleet"
 	"github.com/fettle-dev/fettle/internal/plugin/status"
 	"github.com/fettle-dev/fettle/internal/plugin/tickets"
@@ -147,7 +148,7 @@ func (g *gpuFleet) rebooted() nodeSet {
 func (g *gpuFleet) ticketList() []tickets.Ticket {
 	o, err := g.loader.Load(g.t.Context(), tickets.TicketParts&^plugin.Leases) // the simulated controller skips renewals
 	must.NoError(g.t, err)
-	return tickets.List(o, plugin.Hints{}).Tickets
+	return tickets.List(o, advice.Hints{}).Tickets
 }
 
 // tickets is the nodes in the ticketList, with those in the ticket of a rack.
@@ -179,7 +180,7 @@ func (g *gpuFleet) problems() nodeSet {
 	return nodeSet{"in the status", func() []int {
 		o, err := g.loader.Load(g.t.Context(), status.Parts)
 		must.NoError(g.t, err)
-		problems := status.Of(o, plugin.Hints{}).Problems
+		problems := status.Of(o, advice.Hints{}).Problems
 		return slices.DeleteFunc(g.all(), func(i int) bool {
 			return !slices.ContainsFunc(problems, func(p status.Problem) bool { return p.Command != "" && slices.Contains(p.Nodes, g.Name(i)) })
 		})

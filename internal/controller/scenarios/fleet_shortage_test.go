@@ -10,7 +10,7 @@ import (
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/packages/stages"
-	plugin "github.com/fettle-dev/fettle/internal/plugin/fleet"
+	"github.com/fettle-dev/fettle/internal/plugin/advice"
 	"github.com/fettle-dev/fettle/internal/plugin/why"
 	"github.com/fettle-dev/fettle/test/fleet"
 	"github.com/fettle-dev/fettle/test/must"
@@ -87,7 +87,7 @@ func (g *gpuFleet) whyHas(i int, want string) check {
 		o, err := g.loader.LoadNode(ctx, g.Name(i))
 		must.NoError(g.t, err)
 		o.NodePods = g.loader.LoadNodePods(ctx, o, g.Name(i))
-		if x, _ := why.Node(o, g.Name(i), plugin.Hints{}); !strings.Contains(fmt.Sprint(x), want) {
+		if x, _ := why.Node(o, g.Name(i), advice.Hints{}); !strings.Contains(fmt.Sprint(x), want) {
 			return fmt.Errorf("why lacks %q: %v", want, x)
 		}
 		return nil

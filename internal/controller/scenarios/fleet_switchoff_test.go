@@ -7,7 +7,7 @@ import (
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/controller"
-	plugin "github.com/fettle-dev/fettle/internal/plugin/fleet"
+	"github.com/fettle-dev/fettle/internal/plugin/advice"
 	"github.com/fettle-dev/fettle/internal/plugin/tickets"
 	"github.com/fettle-dev/fettle/test/must"
 	"github.com/fettle-dev/fettle/test/simcluster/memapi"
@@ -43,7 +43,7 @@ func TestFleetDoubtsTheAnswersOfAnEarlierController(t *testing.T) {
 			must.NoError(g.t, err)
 			var words []string
 			for i := range 3 {
-				words = append(words, tickets.Of(o, g.Name(i), "", plugin.Hints{}).SafeToSwitchOff.Word())
+				words = append(words, tickets.Of(o, g.Name(i), "", advice.Hints{}).SafeToSwitchOff.Word())
 			}
 			return strings.Join(words, " ")
 		}

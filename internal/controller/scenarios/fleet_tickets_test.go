@@ -11,7 +11,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
-	plugin "github.com/fettle-dev/fettle/internal/plugin/fleet"
+	"github.com/fettle-dev/fettle/internal/plugin/advice"
 	"github.com/fettle-dev/fettle/internal/plugin/status"
 	"github.com/fettle-dev/fettle/internal/plugin/tickets"
 	"github.com/fettle-dev/fettle/test/fleet"
@@ -44,7 +44,7 @@ func (g *gpuFleet) statusHas(texts ...string) check {
 	return func(ctx context.Context) error {
 		o, err := g.loader.Load(ctx, status.Parts)
 		must.NoError(g.t, err)
-		problems := fmt.Sprint(status.Of(o, plugin.Hints{Program: "kubectl fettle"}).Problems)
+		problems := fmt.Sprint(status.Of(o, advice.Hints{Program: "kubectl fettle"}).Problems)
 		for _, text := range texts {
 			if text, unwanted := strings.CutPrefix(text, "!"); strings.Contains(problems, text) == unwanted {
 				return fmt.Errorf("the problems have %q: %t, in %s", text, unwanted, problems)

@@ -17,6 +17,7 @@ import (
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/decide/ticket"
+	"github.com/fettle-dev/fettle/internal/plugin/advice"
 	plugin "github.com/fettle-dev/fettle/internal/plugin/fleet"
 	"github.com/fettle-dev/fettle/internal/plugin/status"
 	"github.com/fettle-dev/fettle/internal/plugin/tickets"
@@ -111,24 +112,24 @@ func (c *cloud) report(fault fettlev1alpha1.HostCheck, i int) {
 }
 
 // hasProviderTicket checks that the ticket list, the alert and the status agree that the first node waits for its provider.
-func (c *cloud) hasProviderTicket(reason, advice string) check {
+func (c *cloud) hasProviderTicket(reason, action string) check {
 	return func(ctx context.Context) error {
 		o, err := c.loader.Load(ctx, status.Parts|tickets.TicketParts)
 		if err != nil {
 			return err
 		}
-		tickets := tickets.List(o, plugin.Hints{}).Tickets
+		tickets := tickets.List(o, advice.Hints{}).Tickets
 		alerts := ticket.List(ticket.Fleet{Nodes: o.Nodes, Hosts: o.Hosts, History: plugin.History(o.Maintenances)}, o.Now)
 		if len(tickets) != 1 || len(alerts) != 1 {
 			return fmt.Errorf("got %d tickets and %d alerts, want one of each", len(tickets), len(alerts))
 		}
 		t := tickets[0]
-		problems := status.Of(o, plugin.Hints{}).Problems
+		problems := status.Of(o, advice.Hints{}).Problems
 		pointsToTicket := func(p status.Problem) bool {
 			return p.Reason == "AwaitsProvider" && strings.HasSuffix(p.Command, "ticket "+c.Name(0))
 		}
 		switch {
-		case t.WaitsFor != "provider" || len(t.Tasks) != 1 || t.Tasks[0].Reason != reason || !strings.HasPrefix(t.Tasks[0].Action, advice):
+		case t.WaitsFor != "provider" || len(t.Tasks) != 1 || t.Tasks[0].Reason != reason || !strings.HasPrefix(t.Tasks[0].Action, action):
 			return fmt.Errorf("the ticket waits for %q, and has the tasks %+v", t.WaitsFor, t.Tasks)
 		case alerts[0].Reason != reason || !alerts[0].Since.Equal(t.WaitsSince()):
 			return fmt.Errorf("the alert has %s since %s, but the ticket %s since %s", alerts[0].Reason, alerts[0].Since, reason, t.WaitsSince())

@@ -11,7 +11,7 @@ import (
 
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/packages/stages"
-	plugin "github.com/fettle-dev/fettle/internal/plugin/fleet"
+	"github.com/fettle-dev/fettle/internal/plugin/advice"
 	"github.com/fettle-dev/fettle/internal/plugin/status"
 	"github.com/fettle-dev/fettle/test/must"
 	"github.com/fettle-dev/fettle/test/simcluster/memapi"
@@ -331,7 +331,7 @@ func TestWorkOnOneNodeLeavesItsRackOpen(t *testing.T) {
 		g.after(time.Minute, g.closed().are(0), g.history(g.Name(5), "Waiting/BudgetSpent"), g.shows("fleetpolicy/default", "{.status.disruption.unavailableRacks}", "1"))
 		o, err := g.loader.Load(g.t.Context(), status.Parts)
 		must.NoError(g.t, err)
-		if unavailable, limit, unit := status.Of(o, plugin.Hints{}).Budget.Headline(); unavailable != 1 || limit != 1 || unit != "rack" {
+		if unavailable, limit, unit := status.Of(o, advice.Hints{}).Budget.Headline(); unavailable != 1 || limit != 1 || unit != "rack" {
 			g.t.Errorf("status shows %d of %d of the unit %s, want one of one rack", unavailable, limit, unit)
 		}
 		g.within(time.Hour, g.rebooted().are(0, 5), g.closed().none())

@@ -8,6 +8,7 @@ import (
 	"k8s.io/client-go/kubernetes"
 
 	"github.com/fettle-dev/fettle/internal/packages/stages"
+	"github.com/fettle-dev/fettle/internal/plugin/advice"
 	plugin "github.com/fettle-dev/fettle/internal/plugin/fleet"
 	"github.com/fettle-dev/fettle/internal/plugin/status"
 	"github.com/fettle-dev/fettle/test/fleet"
@@ -27,7 +28,7 @@ func (p *pool) assertStatus(d time.Duration, want string) {
 	for end := time.Now().Add(d); time.Now().Before(end); time.Sleep(10 * time.Second) {
 		o, err := loader.Load(p.t.Context(), status.Parts)
 		must.NoError(p.t, err)
-		s := status.Of(o, plugin.Hints{})
+		s := status.Of(o, advice.Hints{})
 		var reasons []string
 		for _, entry := range s.Problems {
 			reasons = append(reasons, entry.Reason)
