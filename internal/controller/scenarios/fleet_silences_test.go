@@ -3,6 +3,7 @@ package scenarios
 import (
 	"cmp"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -12,6 +13,7 @@ import (
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/decide/maintenance"
 	"github.com/fettle-dev/fettle/internal/decide/ticket"
+	"github.com/fettle-dev/fettle/internal/plugin/advice"
 	plugin "github.com/fettle-dev/fettle/internal/plugin/fleet"
 	"github.com/fettle-dev/fettle/internal/plugin/status"
 	"github.com/fettle-dev/fettle/internal/plugin/tickets"
@@ -176,7 +178,7 @@ func TestSilenceOfAPoolEndsTheStormForTheRealFault(t *testing.T) {
 			g.fail(fault, real)
 			g.after(5 * time.Minute)
 			name := cmp.Or(append(fault.Codes[fault.Subjects[0]], fault.Reason)...)
-			want := plugin.Hints{}.Silence([]string{"-l", "pool=a100"}, name, fault.Subjects[0])
+			want := advice.Hints{}.Silence([]string{"-l", "pool=a100"}, name, fault.Subjects[0])
 			if got := g.silenceAdvice(); !slices.Equal(got, []string{want}) {
 				g.t.Errorf("got the advice %q, want %q", got, want)
 			}
@@ -204,13 +206,37 @@ func TestSilenceOfAPoolEndsTheStormForTheRealFault(t *testing.T) {
 	}
 }
 
+func TestQuarantineNamesNoIncidentOnceTheOtherNodesAreSilenced(t *testing.T) {
+	t.Parallel()
+	fleetSetup{gpuNodes: 8}.run(t, func(g *gpuFleet) {
+		namesIncident := func() bool {
+			repairs, err := g.maintenancesOf(g.t.Context(), g.Name(2))
+			must.NoError(g.t, err)
+			return strings.Contains(repairs[0].Status.Message, "other nodes share the fault")
+		}
+		for i := range 3 {
+			g.fail(fatalXid, i)
+			g.after(time.Minute)
+		}
+		if !namesIncident() {
+			g.t.Fatal("the third quarantine does not name its incident")
+		}
+		g.silence(fatalXid, time.Hour, 0)
+		g.silence(fatalXid, time.Hour, 1)
+		g.after(time.Minute, g.closed().are(2))
+		if namesIncident() {
+			g.t.Error("the quarantine still promises that the node returns when the incident ends")
+		}
+	})
+}
+
 func (g *gpuFleet) objects() *plugin.Objects {
 	o, err := g.loader.Load(g.t.Context(), status.Parts)
 	must.NoError(g.t, err)
 	return o
 }
 
-func (g *gpuFleet) status() status.Status { return status.Of(g.objects(), plugin.Hints{}) }
+func (g *gpuFleet) status() status.Status { return status.Of(g.objects(), advice.Hints{}) }
 
 // silenceAdvice returns the distinct commands with which status offers to silence a fault.
 func (g *gpuFleet) silenceAdvice() (commands []string) {

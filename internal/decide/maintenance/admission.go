@@ -97,7 +97,7 @@ func (v *view) start() bool {
 	v.Unready.Record(s.Admission)
 	v.Granted = false
 	if v.Permit.SkipsSteps && !OnlyQuarantines(v.m) {
-		return v.finish(fettlev1alpha1.MaintenanceQuarantined, string(planner.SharedCause), v.m.Spec.Reason+"; other nodes share that, no step has cured it, and this one is verified when it ends"+releaseHint(v.m))
+		return v.finish(fettlev1alpha1.MaintenanceQuarantined, string(planner.SharedCause), v.m.Spec.Reason+"; the steps are skipped, because they did not cure another node"+sharedCauseNote+releaseHint(v.m))
 	}
 	return v.beginStep(firstStep(v.m))
 }

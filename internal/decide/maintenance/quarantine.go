@@ -94,6 +94,9 @@ func (v *view) continueQuarantine(nodeGone bool) bool {
 		return false
 	}
 	s := &v.m.Status
+	if !HasSharedCause(v.m) { // silences on the other nodes can end an incident
+		s.Message = strings.Replace(s.Message, sharedCauseNote, "", 1)
+	}
 	needsEmptyNode := awaitsEmptyTest(v.m) || AwaitsEmptyNode(v.m)
 	if needsEmptyNode && v.isEmpty() {
 		left := eviction.Progress{Left: v.Pods.Left}

@@ -52,7 +52,8 @@ func workInOtherDomains(h *history, w work) (nodes []string) {
 			return runs && other.workKey != w.workKey && domainOf(s, other.node) == domainOf(s, w.node)
 		})
 	}
-	if h.possibly(joins) {
+	passesAsRepair := w.urgent && h.possibly(func(s *state) bool { return s.awaitsUrgentRepair(w.node) })
+	if passesAsRepair || h.possibly(joins) {
 		return nil
 	}
 	for node := range h.now().nodes {

@@ -1,6 +1,7 @@
 package promises
 
 import (
+	"slices"
 	"time"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
@@ -32,7 +33,7 @@ func (returns) observe(h *history, e event, fail failFunc) {
 		case h.ever(m.Status.StartTime.Time, func(s *state) bool {
 			return s.at.After(m.Status.StartTime.Add(lag)) && !s.node(node).Spec.Unschedulable
 		}):
-		case h.repairs.shared.Has(name) && !h.mayHaveErased(m):
+		case h.repairs.shared.Has(name) && !h.mayHaveErased(m) && !h.mayBeAloneAfterSilences(m):
 			fail(node, "the shared fault has ended, but Maintenance %s keeps the node in quarantine", name)
 		case h.now().bootedLate(m) && h.always(machine.TaskEnded.Add(time.Second), func(s *state) bool { return s.isSound(node) }):
 			fail(node, "the node has returned late and is sound, but Maintenance %s keeps it in quarantine", name)
@@ -46,6 +47,17 @@ func (h *history) mayHaveErased(m *fettlev1alpha1.Maintenance) bool {
 	return len(m.Status.Attempts) == 0 && h.ever(time.Time{}, func(s *state) bool {
 		inOtherWork := anyOf(s.work, func(w work) bool { return w.node == node && (w.open || w.ending) && w.Maintenance != m.Name })
 		return inOtherWork && s.machines[node].Has(repairedFault(m))
+	})
+}
+
+// mayBeAloneAfterSilences reports whether the fault of a quarantine was silenced on another node. False alarms are no part of an
+// incident, so the fault may then be the node's own.
+func (h *history) mayBeAloneAfterSilences(m *fettlev1alpha1.Maintenance) bool {
+	fault := repairedFault(m)
+	return h.ever(m.Status.StartTime.Time, func(s *state) bool {
+		return slices.ContainsFunc(h.onsets, func(o onset) bool {
+			return o.fault == fault && o.node != m.Spec.NodeName && s.machines[o.node].Silences.Has(fault)
+		})
 	})
 }
 
