@@ -73,6 +73,17 @@ func TestDetectorRecipeServesAnUnknownCondition(t *testing.T) {
 	})
 }
 
+func TestDetectorRecipeWaitsForADetectorThatStartsSlowly(t *testing.T) {
+	t.Parallel()
+	fleetSetup{gpuNodes: 4}.run(t, func(g *gpuFleet) {
+		g.useDetectorRecipe()
+		g.onNextBoot([]int{0}, nvSentinel.reports(g, nvSentinel.healthy))
+		must.NoError(g.t, nvSentinel.reports(g, nvSentinel.faulty)(0))
+		g.within(bootTime+time.Minute, g.history(g.Name(0), "Verifying/*"))
+		g.after(4*time.Minute, g.closed().are(0))
+	})
+}
+
 func TestDetectorRecipeQuarantinesUntilTheFaultEnds(t *testing.T) {
 	t.Parallel()
 	tier.Integration(t)
