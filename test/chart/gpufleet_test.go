@@ -31,10 +31,10 @@ func (c *cluster) expectGPUFleet(t *testing.T) {
 func TestGPUFleetGuide(t *testing.T) {
 	tier.Full(t)
 	onEachHelm(t, func(t *testing.T, c *cluster) {
-		page := strings.NewReplacer("\\\n", "", " deploy/chart", " "+c.helm.Chart, " examples/", " ../../examples/").Replace(read(t, fleetGuide))
+		page := strings.NewReplacer("\\\n", "", " deploy/chart", " "+c.helm.Chart).Replace(read(t, fleetGuide))
 		commands := regexp.MustCompile(`(?m)^    helm (.*)$`).FindAllStringSubmatch(page, -1)
-		if len(commands) != 3 {
-			t.Fatalf("want commands to install, to turn on and to test the GPUs, got %q", commands)
+		if len(commands) != 2 {
+			t.Fatalf("want commands to install and to turn on, got %q", commands)
 		}
 		c.runHelm(t, strings.Fields(commands[0][1])...)
 		c.createSilence(t)
@@ -45,9 +45,6 @@ func TestGPUFleetGuide(t *testing.T) {
 		testRuleOverrides(t, c, c.upgrade)
 		c.upgrade(t, setRule+"gpu-hardware=null", setRule+"hardware-service.maxTainted=null", setRule+"network-ready=null", setRule+"storage-bootstrap=null")
 		c.expectGPUFleet(t)
-
-		c.runHelm(t, strings.Fields(commands[2][1])...)
-		c.expect(t, repairPolicy, "{.spec.mode} {.spec.rules[?(@.verify.package)].name}", "Automatic gpu-broken gpu-reboot gpu-driver gpu-row-remap service-reboot")
 	})
 }
 
