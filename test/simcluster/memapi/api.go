@@ -56,6 +56,7 @@ type API struct {
 	hooks       []func(Write)
 	down        bool
 	current     Request // the request that is being served
+	format      format  // that of the response to the current request
 	writes      controlplane.Requests
 }
 

@@ -12,7 +12,6 @@ import (
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apimachinery/pkg/util/sets"
 	"k8s.io/apiserver/pkg/endpoints/request"
@@ -46,7 +45,7 @@ func (a *API) Connect(user string) *Conn { return &Conn{api: a, user: user} }
 
 // Config returns a configuration for clients that use this connection. It has no rate limit.
 func (c *Conn) Config() *rest.Config {
-	return &rest.Config{Host: "http://memapi.invalid", Transport: c, QPS: -1, ContentType: runtime.ContentTypeJSON}
+	return &rest.Config{Host: "http://memapi.invalid", Transport: c, QPS: -1}
 }
 
 // SetFaults replaces the faults of the connection.
@@ -82,7 +81,7 @@ func (c *Conn) RoundTrip(raw *http.Request) (*http.Response, error) {
 		r.Namespace = ""
 	}
 	if err := c.intercept(raw.Context(), r); err != nil {
-		return respond(nil, err)
+		return asJSON.respond(nil, err)
 	}
 	if err := raw.Context().Err(); err != nil {
 		return nil, err
@@ -114,19 +113,22 @@ func (c *Conn) serve(r Request, resource schema.GroupVersionResource, raw *http.
 	case c.unreachable():
 		return nil, &net.OpError{Op: "dial", Net: "tcp", Err: syscall.ECONNREFUSED}
 	case r.Resource == "":
-		return respond(a.discover(raw.URL.Path))
+		return asJSON.respond(a.discover(raw.URL.Path))
 	case objects == nil:
-		return respond(nil, apierrors.NewNotFound(resource.GroupResource(), r.Name))
+		return asJSON.respond(nil, apierrors.NewNotFound(resource.GroupResource(), r.Name))
+	}
+	a.format = formatFor(objects.kind, r.Verb, raw)
+	switch {
 	case r.Verb == "watch":
 		events, err := a.watch(c, objects, raw)
 		if err != nil {
-			return respond(nil, err)
+			return a.format.respond(nil, err)
 		}
-		return newResponse(http.StatusOK, events), nil
+		return a.format.newResponse(http.StatusOK, events), nil
 	case raw.Method == http.MethodGet:
-		return respond(a.read(objects, raw))
+		return a.format.respond(a.read(objects, raw))
 	}
-	response, err := respond(a.write(objects, raw, body))
+	response, err := a.format.respond(a.write(objects, raw, body))
 	if err != nil {
 		return nil, err
 	}
@@ -139,19 +141,19 @@ func (c *Conn) serve(r Request, resource schema.GroupVersionResource, raw *http.
 }
 
 // respond turns a body or an API error into a response. Other errors reach the client as network errors.
-func respond(body []byte, err error) (*http.Response, error) {
+func (f format) respond(body []byte, err error) (*http.Response, error) {
 	code := http.StatusOK
 	if rejection, ok := errors.AsType[*apierrors.StatusError](err); ok {
 		status := rejection.Status()
 		status.TypeMeta = metav1.TypeMeta{APIVersion: "v1", Kind: "Status"}
 		code = int(status.Code)
-		body = encode(status)
+		body = f.encode(&status)
 	} else if err != nil {
 		return nil, err
 	}
-	return newResponse(code, io.NopCloser(bytes.NewReader(body))), nil
+	return f.newResponse(code, io.NopCloser(bytes.NewReader(body))), nil
 }
 
-func newResponse(code int, body io.ReadCloser) *http.Response {
-	return &http.Response{StatusCode: code, Header: http.Header{"Content-Type": {runtime.ContentTypeJSON}}, Body: body}
+func (f format) newResponse(code int, body io.ReadCloser) *http.Response {
+	return &http.Response{StatusCode: code, Header: http.Header{"Content-Type": {string(f)}}, Body: body}
 }

@@ -130,7 +130,7 @@ func readDefinition(path string) (definition, error) {
 	k, err := kindOf(crd)
 	// The controller reads CRDs every 10 s, only to see that they have rules. Whole schemas would take a third of a test's time.
 	crd.Spec.Versions[0].Schema.OpenAPIV3Schema = &apiextensionsv1.JSONSchemaProps{XValidations: apiextensionsv1.ValidationRules{{Rule: "true"}}}
-	return definition{kind: k, stored: &stored{object: crd, json: encode(crd)}}, err
+	return definition{kind: k, stored: newStored(crd, nil)}, err
 }
 
 // kindOf returns the first version of a CRD.
@@ -178,7 +178,7 @@ func (a *API) decode(k kind, body []byte) (client.Object, error) {
 		body = encode(content)
 	}
 	object := a.newObject(k)
-	if err := json.Unmarshal(body, object); err != nil {
+	if err := unmarshal(body, object); err != nil {
 		return nil, apierrors.NewBadRequest(err.Error())
 	}
 	return object, nil
@@ -199,13 +199,6 @@ func hasDefaults(s structural.Structural) (found bool) {
 	}}
 	visitor.Visit(&s)
 	return found
-}
-
-// encode returns the JSON of an API value, which cannot fail.
-func encode(value any) []byte {
-	text, err := json.Marshal(value)
-	utilruntime.Must(err)
-	return text
 }
 
 // discover answers a request for /api, /apis or a group version.

@@ -2,7 +2,6 @@ package memapi
 
 import (
 	"cmp"
-	"encoding/json"
 	"errors"
 	"slices"
 	"time"
@@ -63,7 +62,7 @@ func (a *API) finishPod(pod *corev1.Pod) {
 // evict deletes a pod unless a PodDisruptionBudget forbids it. Budgets protect only healthy pods.
 func (a *API) evict(old *stored, body []byte) error {
 	var eviction policyv1.Eviction
-	if err := json.Unmarshal(body, &eviction); err != nil {
+	if err := unmarshal(body, &eviction); err != nil {
 		return err
 	}
 	pod := old.object.(*corev1.Pod)

@@ -27,6 +27,7 @@ type query struct {
 	labels    labels.Selector
 	fields    fields.Selector
 	as        schema.GroupVersionKind // the kind of the objects, or metadataKind
+	format    format
 }
 
 func (a *API) parseQuery(c *collection, raw *http.Request) (query, error) {
@@ -43,7 +44,7 @@ func (a *API) parseQuery(c *collection, raw *http.Request) (query, error) {
 			return query{}, apierrors.NewBadRequest(fmt.Sprintf("cannot select %s by %s: add the field to memapi.fieldsOf", c.Kind, r.Field))
 		}
 	}
-	q := query{namespace: a.current.Namespace, labels: byLabel, fields: byField, as: c.GroupVersionKind}
+	q := query{namespace: a.current.Namespace, labels: byLabel, fields: byField, as: c.GroupVersionKind, format: a.format}
 	if strings.Contains(raw.Header.Get("Accept"), "as="+metadataKind.Kind) {
 		q.as = metadataKind
 	}
@@ -72,7 +73,7 @@ func (q query) matches(s *stored) bool {
 
 func (q query) render(s *stored) []byte {
 	if q.as != metadataKind {
-		return s.json
+		return s.in(q.format)
 	}
 	partial := apimeta.AsPartialObjectMetadata(s.object)
 	partial.SetGroupVersionKind(metadataKind)

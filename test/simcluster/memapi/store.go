@@ -5,6 +5,7 @@ import (
 	"reflect"
 	"slices"
 	"strconv"
+	"sync"
 	"time"
 	"uuid"
 
@@ -26,9 +27,25 @@ const (
 // stored is one version of an object.
 type stored struct {
 	object client.Object
-	json   []byte
+	// json and protobuf encode the object at their first call.
+	json, protobuf func() []byte
 	// applied has the last server-side apply of each manager. All versions of the object share it.
 	applied map[string][]byte
+}
+
+func newStored(object client.Object, applied map[string][]byte) *stored {
+	return &stored{
+		object: object, applied: applied,
+		json:     sync.OnceValue(func() []byte { return asJSON.encode(object) }),
+		protobuf: sync.OnceValue(func() []byte { return asProtobuf.encode(object) }),
+	}
+}
+
+func (s *stored) in(f format) []byte {
+	if f == asProtobuf {
+		return s.protobuf()
+	}
+	return s.json()
 }
 
 // change is a write as watches see it. before or after may be nil.
@@ -62,21 +79,26 @@ func (a *API) put(c *collection, object client.Object) {
 		object.SetUID(types.UID(uuid.New().String()))
 		object.SetCreationTimestamp(metav1.Now().Rfc3339Copy())
 		object.SetGeneration(1)
-		a.commit(c, nil, &stored{object: object, json: encode(object), applied: map[string][]byte{}})
+		a.commit(c, nil, newStored(object, map[string][]byte{}))
 		return
 	}
 	object.SetUID(old.object.GetUID())
 	object.SetCreationTimestamp(old.object.GetCreationTimestamp())
 	object.SetGeneration(nextGeneration(old.object, object))
 	object.SetManagedFields(old.object.GetManagedFields())
-	next := &stored{object: object, json: encode(object), applied: old.applied}
-	if !bytes.Equal(next.withoutVersion(), old.withoutVersion()) {
+	next := newStored(object, old.applied)
+	if !bytes.Equal(next.withoutVersion(c.fastestFormat()), old.withoutVersion(c.fastestFormat())) {
 		a.commit(c, old, next)
 	}
 }
 
-func (s *stored) withoutVersion() []byte {
-	return bytes.Replace(s.json, []byte(`"resourceVersion":"`+s.object.GetResourceVersion()+`"`), nil, 1)
+func (s *stored) withoutVersion(f format) []byte {
+	if f == asJSON { // this is faster than encoding it again
+		return bytes.Replace(s.json(), []byte(`"resourceVersion":"`+s.object.GetResourceVersion()+`"`), nil, 1)
+	}
+	object := s.object.DeepCopyObject().(client.Object)
+	object.SetResourceVersion("")
+	return f.encode(object)
 }
 
 func nextGeneration(old, object client.Object) int64 {
@@ -97,7 +119,7 @@ func specOf(object client.Object) any {
 	return nil
 }
 
-// commit makes a change, and tells the hooks and watches.
+// commit makes a change, and notifies the hooks and watches.
 func (a *API) commit(c *collection, before, after *stored) {
 	a.version++
 	write := Write{Request: a.current}

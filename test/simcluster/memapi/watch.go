@@ -3,7 +3,6 @@ package memapi
 import (
 	"bytes"
 	"context"
-	"fmt"
 	"io"
 	"net/http"
 	"strconv"
@@ -28,7 +27,7 @@ type watcher struct {
 
 type event struct {
 	due  time.Time
-	json []byte
+	body []byte
 }
 
 // watch serves the current watch request.
@@ -59,7 +58,7 @@ func (a *API) watch(conn *Conn, c *collection, raw *http.Request) (io.ReadCloser
 		end.SetGroupVersionKind(q.as)
 		end.ResourceVersion = strconv.Itoa(a.version)
 		end.Annotations = map[string]string{metav1.InitialEventsAnnotationKey: "true"}
-		w.send(watch.Bookmark, encode(end))
+		w.send(watch.Bookmark, q.format.encode(end))
 	}
 	ctx, stop := context.WithCancel(raw.Context())
 	w.done = ctx.Done()
@@ -88,13 +87,13 @@ func (w *watcher) notify(c change) {
 	case matched:
 		last := c.before.object.DeepCopyObject().(client.Object)
 		last.SetResourceVersion(strconv.Itoa(c.version))
-		w.send(watch.Deleted, w.render(&stored{object: last, json: encode(last)}))
+		w.send(watch.Deleted, w.render(newStored(last, nil)))
 	}
 }
 
 func (w *watcher) send(eventType watch.EventType, object []byte) {
 	delay := time.Duration(w.conn.api.random.Float64() * float64(w.conn.faults.MaxWatchDelay))
-	w.queue = append(w.queue, event{due: time.Now().Add(delay), json: fmt.Appendf(nil, `{"type":%q,"object":%s}`, eventType, object)})
+	w.queue = append(w.queue, event{due: time.Now().Add(delay), body: w.format.event(eventType, object)})
 	select {
 	case w.arrived <- struct{}{}:
 	default: // a wakeup is already pending
@@ -111,7 +110,7 @@ func (w *watcher) advance() (moved bool, due <-chan time.Time) {
 	if wait := time.Until(w.queue[0].due); wait > 0 {
 		return false, time.After(wait)
 	}
-	w.unread.Reset(w.queue[0].json)
+	w.unread.Reset(w.queue[0].body)
 	w.queue = w.queue[1:]
 	return true, nil
 }

@@ -1,7 +1,6 @@
 package memapi
 
 import (
-	"encoding/json"
 	"errors"
 	"maps"
 	"net/http"
@@ -21,7 +20,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 )
 
-var success = []byte(`{"apiVersion":"v1","kind":"Status","status":"Success"}`)
+var success = &metav1.Status{APIVersion: "v1", Kind: "Status", Status: metav1.StatusSuccess}
 
 // write serves the current request, and returns the body of the response.
 func (a *API) write(c *collection, raw *http.Request, body []byte) ([]byte, error) {
@@ -38,13 +37,13 @@ func (a *API) write(c *collection, raw *http.Request, body []byte) ([]byte, erro
 	case err != nil:
 		return nil, err
 	case r.Subresource == "eviction":
-		return success, a.evict(old, body)
+		return a.format.encode(success), a.evict(old, body)
 	case r.Verb == "delete":
 		var options metav1.DeleteOptions
-		if err := json.Unmarshal(body, &options); err != nil && len(body) > 0 {
+		if err := unmarshal(body, &options); err != nil && len(body) > 0 {
 			return nil, err
 		}
-		return success, a.delete(c, old, options)
+		return a.format.encode(success), a.delete(c, old, options)
 	case r.Verb == "patch":
 		body, err = patch(old, patchType, body, raw.URL.Query().Get("fieldManager")+"/"+r.Subresource)
 		if err != nil {
@@ -88,7 +87,7 @@ func (a *API) create(c *collection, body []byte) ([]byte, error) {
 		}
 		a.serveKind(k)
 	}
-	return c.objects[client.ObjectKeyFromObject(object)].json, nil
+	return c.objects[client.ObjectKeyFromObject(object)].in(a.format), nil
 }
 
 func (a *API) update(c *collection, old *stored, body []byte) ([]byte, error) {
@@ -113,10 +112,11 @@ func (a *API) update(c *collection, old *stored, body []byte) ([]byte, error) {
 	finalized := object.GetDeletionTimestamp() != nil && len(object.GetFinalizers()) == 0
 	if finalized && !inGracePeriod(old.object) {
 		a.commit(c, old, nil)
-		return body, nil
+		object.GetObjectKind().SetGroupVersionKind(c.GroupVersionKind)
+		return a.format.encode(object), nil
 	}
 	a.put(c, object)
-	return c.objects[client.ObjectKeyFromObject(object)].json, nil
+	return c.objects[client.ObjectKeyFromObject(object)].in(a.format), nil
 }
 
 // updatesUnconditionally reports whether an update may leave out the resourceVersion.
@@ -150,22 +150,22 @@ func patch(old *stored, patchType types.PatchType, body []byte, manager string) 
 		if err != nil {
 			return nil, err
 		}
-		return operations.Apply(old.json)
+		return operations.Apply(old.json())
 	case types.MergePatchType:
-		return jsonpatch.MergePatch(old.json, body)
+		return jsonpatch.MergePatch(old.json(), body)
 	case types.ApplyPatchType:
 		meta, err := strategicpatch.NewPatchMetaFromStruct(old.object)
 		if err != nil {
 			return nil, err
 		}
-		merge, err := strategicpatch.CreateThreeWayMergePatch(old.applied[manager], body, old.json, meta, true)
+		merge, err := strategicpatch.CreateThreeWayMergePatch(old.applied[manager], body, old.json(), meta, true)
 		if err != nil {
 			return nil, err
 		}
 		old.applied[manager] = body
-		return strategicpatch.StrategicMergePatch(old.json, merge, old.object)
+		return strategicpatch.StrategicMergePatch(old.json(), merge, old.object)
 	default:
-		return strategicpatch.StrategicMergePatch(old.json, body, old.object)
+		return strategicpatch.StrategicMergePatch(old.json(), body, old.object)
 	}
 }
 
