@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/fettle-dev/fettle/internal/strictyaml"
@@ -60,8 +61,8 @@ const maxCode = 99999
 // policy is a list of rules. Rules that list a code apply to it. Rules without codes apply to all other codes.
 type policy []Rule
 
-// loadBuiltinPolicy parses the embedded policy.yaml. A test verifies that it is valid.
-func loadBuiltinPolicy() (policy, error) {
+// loadBuiltinPolicy parses the embedded policy.yaml once. A test verifies that it is valid. Callers must not modify the result.
+var loadBuiltinPolicy = sync.OnceValues(func() (policy, error) {
 	var read struct {
 		Rules []Rule `key:"rules"`
 	}
@@ -71,7 +72,7 @@ func loadBuiltinPolicy() (policy, error) {
 	}
 	d.Validate(&read)
 	return read.Rules, d.Err()
-}
+})
 
 // withOverrides returns a policy in which others replace the rules for the codes that they list.
 func (p policy) withOverrides(others []Rule) policy {
