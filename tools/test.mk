@@ -17,7 +17,8 @@ SCENARIOS := ./internal/controller/scenarios
 
 # make test does not compile these packages, whose tests are about servers or benchmarks. The next tier runs all their tests.
 LATER := $(VM) $(E2E) $(addprefix ./deploy/,controller crds gpus new-nodes nodewright rollouts) \
-	$(addprefix ./test/,controlplane kubelet machines bench/...)
+	$(addprefix ./test/,controlplane kubelet machines bench/... neighbours/karpenter neighbours/kueue) \
+	./api/fettle/v1alpha1 ./api/readiness/v1alpha1 ./internal/controller/work/external ./internal/controller/work/peers
 
 # go test starts packages in the order given. The slowest come first, because they would otherwise run alone at the end. Several of
 # them mostly wait for the disk, so more run at a time than there are cores.
