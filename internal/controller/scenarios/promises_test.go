@@ -12,20 +12,20 @@ import (
 
 // shortScenarios has a scenario for each promise and each rule of repair in docs/safety.md. They stay in make test even if they are slow.
 var shortScenarios = map[string]string{
-	"One set of guards":                        "TestMaintenancesAndRepairs",
-	"Drained means drained":                    "TestQuarantineIsDrainedAfterItsJobs",
-	"Success needs evidence":                   "TestRepairNeedsEvidence",
-	"At most once":                             "TestRecreatedRequestRunsAgainOnlyAfterAnHour",
-	"Failures are remembered":                  "TestHaltForLateFaultsSurvivesTheRecreationOfItsNodeWright",
-	"Progress":                                 "TestBlockedDrainDelaysTheUrgentRepairOfItsNodeOnlyForAWhile",
-	"A node is blamed only for its own faults": "TestUnobservedTimeAbortsNoRollout",
-	"Harmful work stops":                       "TestWorkThatKillsNodesHaltsUntilItIsResumed",
-	"A known fault gets no new job":            "TestFailedDiskOrFabricClosesItsNode",
-	"Closing is free":                          "TestFleetClosesANodeWhoseRepairWaitsForASlot",
-	"One fault cannot take the pool":           "TestFleetKeepsHalfOfASmallGPUPoolOpen",
+	"One set of guards":                                          "TestMaintenancesAndRepairs",
+	"Drained means drained":                                      "TestQuarantineIsDrainedAfterItsJobs",
+	"Success needs evidence":                                     "TestRepairNeedsEvidence",
+	"At most once":                                               "TestRecreatedRequestRunsAgainOnlyAfterAnHour",
+	"Failures are remembered":                                    "TestHaltForLateFaultsSurvivesTheRecreationOfItsNodeWright",
+	"Progress":                                                   "TestBlockedDrainDelaysTheUrgentRepairOfItsNodeOnlyForAWhile",
+	"A node is blamed only for its own faults":                   "TestUnobservedTimeAbortsNoRollout",
+	"Harmful work stops":                                         "TestWorkThatKillsNodesHaltsUntilItIsResumed",
+	"A known fault gets no new job":                              "TestFailedDiskOrFabricClosesItsNode",
+	"Closing a faulty node needs no budget":                      "TestFleetClosesANodeWhoseRepairWaitsForASlot",
+	"One fault cannot close a whole pool":                        "TestFleetKeepsHalfOfASmallGPUPoolOpen",
 	"One fault on three nodes within ten minutes is an incident": "TestFleetTriesAnIdleNodeFirstAndThenTheOthers",
-	"Limits protect running work":                                "TestFleetRepairsABrokenNodeWhileOthersWaitForJobs",
-	"A quarantined node is the technician's":                     "TestFleetLeavesANodeAloneThatTheTechnicianBoots",
+	"Limits protect running jobs":                                "TestFleetRepairsABrokenNodeWhileOthersWaitForJobs",
+	"A quarantined node is left to the technician":               "TestFleetLeavesANodeAloneThatTheTechnicianBoots",
 }
 
 func TestShortTierHasAScenarioForEachPromiseAndRule(t *testing.T) {

@@ -26,13 +26,13 @@ func TestSecurityUpdateByFriday(t *testing.T) {
 	}})
 	idle, busy := f.Name(0), f.Name(1)
 	job := &corev1.Pod{
-		ObjectMeta: metav1.ObjectMeta{Namespace: "fettle-system", Name: "job", OwnerReferences: []metav1.OwnerReference{
+		Namespace: "fettle-system", Name: "job", OwnerReferences: []metav1.OwnerReference{
 			{APIVersion: "batch/v1", Kind: "Job", Name: "job", UID: "job", Controller: new(true)},
-		}},
+		},
 		Spec: corev1.PodSpec{NodeName: busy, ServiceAccountName: "nodeagent", Containers: []corev1.Container{{Name: "c", Image: "none"}}},
 	}
 	c.createRunning(t, job)
-	commands := manual.Commands(t, "docs/guides/maintenance.md", "Apply a security update by Friday")
+	commands := manual.Commands(t, "docs/guides/maintenance.md", "2. Reboot the nodes")
 	if len(commands) != 6 {
 		t.Fatalf("got the commands %q", commands)
 	}
