@@ -5,6 +5,7 @@ import (
 	"maps"
 	"regexp"
 	"slices"
+	"strings"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
@@ -170,19 +171,19 @@ const maxNamedNodes = 32
 // target returns the arguments that select nodes of one kind. That is a label of only this kind if most of its nodes are meant, or
 // too many to name. It does not select those in except.
 func (k fleetKinds) target(nodes []string, except []*corev1.Node) []string {
-	exclusions := ""
+	var exclusions strings.Builder
 	for _, node := range except {
 		hostname := node.Labels[corev1.LabelHostname]
 		if hostname == "" {
 			return nodes
 		}
-		exclusions += "," + corev1.LabelHostname + "!=" + hostname
+		exclusions.WriteString("," + corev1.LabelHostname + "!=" + hostname)
 	}
 	isOtherKind := func(name string) bool { return k.of[name] != k.of[nodes[0]] }
 	for _, label := range k.labelsOf[nodes[0]] {
 		mostAreMeant := len(nodes) > spread.Few && 2*len(nodes) > len(k.selected[label])
 		if (mostAreMeant || len(nodes) > maxNamedNodes) && !slices.ContainsFunc(k.selected[label], isOtherKind) {
-			return []string{"-l", label + exclusions}
+			return []string{"-l", label + exclusions.String()}
 		}
 	}
 	return nodes

@@ -19,7 +19,7 @@ func TestAdviceForOneNodeLeavesAReplacementAlone(t *testing.T) {
 		"a part that is gone": {"gpu3", "SN3", "gpu3"},
 	} {
 		devices := []fettlev1alpha1.HostDevice{{Address: "gpu0", Serial: "SN1"}, {Address: "gpu1", Serial: "SN2"}, {Address: "gpu2", Serial: "SN2"}}
-		o := &fleet.Objects{Hosts: []fettlev1alpha1.Host{{ObjectMeta: metav1.ObjectMeta{Name: "n"}, Status: fettlev1alpha1.HostStatus{
+		o := &fleet.Objects{Hosts: []fettlev1alpha1.Host{{Name: "n", Status: fettlev1alpha1.HostStatus{
 			FaultsSince: &metav1.Time{},
 			Hardware:    &fettlev1alpha1.HostHardware{GPUs: []fettlev1alpha1.DeviceGroup{{Devices: devices}}},
 			Faults:      []fettlev1alpha1.HostFault{{Reason: "Alarm", Part: tc.part, Serial: tc.serial}},

@@ -85,7 +85,7 @@ type collector struct {
 // collect returns an error only if the cluster is unusable or a node pattern is wrong.
 func (c *collector) collect(ctx context.Context, patterns []string) error {
 	server, err := c.loader.Kube.Discovery().RESTClient().Get().AbsPath("/version").DoRaw(ctx)
-	if unreachable := new(url.Error); errors.As(err, &unreachable) || apierrors.IsUnauthorized(err) {
+	if _, isUnreachable := errors.AsType[*url.Error](err); isUnreachable || apierrors.IsUnauthorized(err) {
 		return fmt.Errorf("get the cluster's version: %w", err)
 	}
 	c.archive.add("versions.txt", fmt.Appendf(nil, "plugin: %s\nkubernetes: %s\n", version.String(), server))

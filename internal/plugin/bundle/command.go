@@ -122,7 +122,7 @@ func (o *options) deliver(s *session.Session, packed *bytes.Buffer, result summa
 
 func createFile(path string, content []byte) error {
 	file, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
-	if failed := new(fs.PathError); errors.As(err, &failed) {
+	if failed, ok := errors.AsType[*fs.PathError](err); ok {
 		return fmt.Errorf("cannot create %s: %w; choose another path with --file", path, failed.Err)
 	}
 	_, err = file.Write(content)

@@ -165,8 +165,7 @@ func (o *Objects) RolloutWork(node *corev1.Node, work *fettlev1alpha1.HostWork) 
 // admittedWork describes a NodeWright's work under an admission. The downtime of an interrupt includes the node's recovery.
 func (o *Objects) admittedWork(nodeWright string, planned *fettlev1alpha1.PlannedWork, progress *fettlev1alpha1.WorkProgress) LastWork {
 	a := planned.Admission
-	w := LastWork{source: "nodewright/" + nodeWright, Started: a.Picked.Time}
-	w.Work = "NodeWright " + nodeWright
+	w := LastWork{source: "nodewright/" + nodeWright, Started: a.Picked.Time, Work: "NodeWright " + nodeWright}
 	interrupted := lastInterrupted(progress, a)
 	if p := cmp.Or(interrupted, currentPackage(progress)); p != nil {
 		w.Work += ", package " + p.Name
@@ -234,7 +233,7 @@ func waitingWork(node *corev1.Node, history []*fettlev1alpha1.Maintenance) LastW
 	if m == nil || m.Spec.Repair == nil || !expectsRunningNode(m) {
 		return LastWork{}
 	}
-	return LastWork{Downtime: Downtime{Work: "repair " + m.Name}, source: maintenanceSource(m), Started: m.Status.CloseTime.Time, waits: true}
+	return LastWork{Work: "repair " + m.Name, source: maintenanceSource(m), Started: m.Status.CloseTime.Time, waits: true}
 }
 
 var downtimeByAction = map[fettlev1alpha1.StepAction]string{
@@ -243,8 +242,7 @@ var downtimeByAction = map[fettlev1alpha1.StepAction]string{
 }
 
 func (o *Objects) workOf(m *fettlev1alpha1.Maintenance) LastWork {
-	w := LastWork{source: maintenanceSource(m), Started: TimeOf(m.Status.StartTime)}
-	w.Work = "Maintenance " + m.Name
+	w := LastWork{source: maintenanceSource(m), Started: TimeOf(m.Status.StartTime), Work: "Maintenance " + m.Name}
 	if m.Spec.Repair != nil {
 		w.Work = "repair " + m.Name
 	}

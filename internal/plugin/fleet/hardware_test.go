@@ -6,7 +6,6 @@ import (
 	"testing"
 
 	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/yaml"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
@@ -39,7 +38,7 @@ func TestCompareHardware(t *testing.T) {
 	} {
 		o := &Objects{}
 		for i, change := range append(texts{"{}", "{}"}, test.changes...) {
-			host := fettlev1alpha1.Host{ObjectMeta: metav1.ObjectMeta{Name: fmt.Sprint(i)}}
+			host := fettlev1alpha1.Host{Name: fmt.Sprint(i)}
 			for _, text := range (texts{usual, change}) {
 				if err := yaml.UnmarshalStrict([]byte(text), &host.Status.Hardware); err != nil {
 					t.Fatal(err)

@@ -26,7 +26,7 @@ func TestSilenceIsBlamedOnlyOnAnUnusedServiceAccount(t *testing.T) {
 		{"a pod gets its token from the kubelet", "DaemonSet", -time.Hour, 0, fettlev1alpha1.ReasonAgentSilent},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
-			o := Objects{AgentAccount: &corev1.ServiceAccount{ObjectMeta: metav1.ObjectMeta{CreationTimestamp: metav1.NewTime(created)}}}
+			o := Objects{AgentAccount: &corev1.ServiceAccount{CreationTimestamp: metav1.NewTime(created)}}
 			if tc.renewed != 0 {
 				o.AgentLeases = map[string]*coordinationv1.Lease{"a": {Spec: coordinationv1.LeaseSpec{RenewTime: new(metav1.NewMicroTime(created.Add(tc.renewed)))}}}
 			}
@@ -34,7 +34,7 @@ func TestSilenceIsBlamedOnlyOnAnUnusedServiceAccount(t *testing.T) {
 				Agent:      &fettlev1alpha1.HostAgent{Mode: tc.mode, StartedAt: metav1.NewTime(created.Add(tc.started))},
 				Conditions: []metav1.Condition{{Type: fettlev1alpha1.HostReady, Status: metav1.ConditionUnknown, Reason: fettlev1alpha1.ReasonHostStatusUnknown}},
 			}}
-			if got := o.SummarizeNode(&corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "a"}}, host); got.Reason != tc.want {
+			if got := o.SummarizeNode(&corev1.Node{Name: "a"}, host); got.Reason != tc.want {
 				t.Errorf("got %+v, want the reason %s", got, tc.want)
 			}
 		})

@@ -12,14 +12,14 @@ import (
 
 func TestRestoredMaintenanceKeepsItsAge(t *testing.T) {
 	start := time.Date(2027, 1, 1, 0, 0, 0, 0, time.UTC)
-	old := fettlev1alpha1.Maintenance{ObjectMeta: metav1.ObjectMeta{Name: "old", UID: "1", CreationTimestamp: metav1.NewTime(start)}}
+	old := fettlev1alpha1.Maintenance{Name: "old", UID: "1", CreationTimestamp: metav1.NewTime(start)}
 	old.Annotations = map[string]string{
 		fettlev1alpha1.RecordAnnotation: maintenance.Annotation(&old, &fettlev1alpha1.MaintenanceStatus{Phase: fettlev1alpha1.MaintenanceWaiting}),
 	}
 	old.UID = "3"
 	old.CreationTimestamp = metav1.NewTime(start.Add(2 * time.Hour))
 	o := &Objects{Maintenances: []fettlev1alpha1.Maintenance{
-		{ObjectMeta: metav1.ObjectMeta{Name: "new", UID: "2", CreationTimestamp: metav1.NewTime(start.Add(time.Hour))}}, old,
+		{Name: "new", UID: "2", CreationTimestamp: metav1.NewTime(start.Add(time.Hour))}, old,
 	}}
 	for view, oldest := range map[string]time.Time{
 		"History":          History(o.Maintenances)[""][0].CreationTimestamp.Time,

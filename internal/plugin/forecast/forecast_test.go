@@ -56,13 +56,13 @@ func install(c *Cluster, nw *nodewrightv1alpha1.NodeWright) {
 		progress := fettlev1alpha1.WorkProgress{NodeWright: nw.Name, UID: nw.UID, Revision: planned.Revision, AdmissionID: "id", Status: nodewrightv1alpha1.StatusComplete}
 		for _, p := range planned.Packages {
 			progress.Packages = append(progress.Packages, fettlev1alpha1.PackageProgress{
-				PackageStatus: nodewrightv1alpha1.PackageStatus{Name: p.Name, Version: p.Spec.Version, Stage: "post-interrupt", State: "complete"},
+				Name: p.Name, Version: p.Spec.Version, Stage: "post-interrupt", State: "complete",
 			})
 		}
 		c.HostWorks = append(c.HostWorks, fettlev1alpha1.HostWork{
-			ObjectMeta: metav1.ObjectMeta{Name: c.Nodes[i].Name},
-			Spec:       fettlev1alpha1.HostWorkSpec{NodeUID: c.Nodes[i].UID, Work: []fettlev1alpha1.PlannedWork{planned}},
-			Status:     fettlev1alpha1.HostWorkStatus{Work: []fettlev1alpha1.WorkProgress{progress}},
+			Name:   c.Nodes[i].Name,
+			Spec:   fettlev1alpha1.HostWorkSpec{NodeUID: c.Nodes[i].UID, Work: []fettlev1alpha1.PlannedWork{planned}},
+			Status: fettlev1alpha1.HostWorkStatus{Work: []fettlev1alpha1.WorkProgress{progress}},
 		})
 	}
 }

@@ -71,9 +71,11 @@ func newSimulation(c *Cluster, change Change, now time.Time) *simulation {
 
 // build sets the input of the planner. policies returns the RepairPolicies by name, and may add Maintenances to the history.
 func (s *simulation) build(policies func(repair.Fleet) map[string]*fettlev1alpha1.RepairPolicy) {
-	sources := view.Sources{StillAdmitted: s.stillAdmitted}
-	sources.History = fleet.History(s.cluster.Maintenances)
-	sources.Host = func(node string) *fettlev1alpha1.Host { return s.hosts[node] }
+	sources := view.Sources{
+		StillAdmitted: s.stillAdmitted,
+		History:       fleet.History(s.cluster.Maintenances),
+		Host:          func(node string) *fettlev1alpha1.Host { return s.hosts[node] },
+	}
 	for _, r := range s.runs {
 		sources.Rollouts = append(sources.Rollouts, r.state)
 	}

@@ -201,7 +201,7 @@ func recordedEpisodes(o *fleet.Objects, from time.Time) (all []episode) {
 		node := &o.Nodes[i]
 		host := fleet.HostOf(node, hosts[node.Name])
 		for _, f := range host.Status.Faults {
-			e := episode{node: node.Name, Why: capacity.Why{Cause: capacity.Fault, Reason: f.Reason}, began: f.Start.Time, ended: cmp.Or(fleet.TimeOf(f.End), o.Now)}
+			e := episode{node: node.Name, Cause: capacity.Fault, Reason: f.Reason, began: f.Start.Time, ended: cmp.Or(fleet.TimeOf(f.End), o.Now)}
 			if !fleet.TimeOf(f.FirstStart).Before(from) {
 				e.repeats = int(f.Repeats)
 				e.first = fleet.TimeOf(f.FirstStart)

@@ -137,7 +137,7 @@ func markIncidents(listed []*Fault) []FaultIncident {
 	all := []FaultIncident{}
 	counted := slices.DeleteFunc(slices.Clone(listed), func(f *Fault) bool { return f.Silenced })
 	onsetOf := func(f *Fault) (string, faults.Onset) {
-		return f.Node, faults.Onset{Fault: faults.Fault{Check: f.Check, Reason: f.Reason}, Since: f.Start}
+		return f.Node, faults.Onset{Check: f.Check, Reason: f.Reason, Since: f.Start}
 	}
 	for i, members := range repair.Incidents(counted, onsetOf) {
 		nodes := sets.New[string]()

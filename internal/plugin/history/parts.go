@@ -41,8 +41,7 @@ func recordedPart(host *fettlev1alpha1.Host, f fettlev1alpha1.HostFault, repeats
 	if f.Part == "" || !isPartFailure(f.Class) || f.EndedBy == fettlev1alpha1.FaultSilenced {
 		return nil
 	}
-	p := faultyPart{repeats: repeats}
-	p.Address = f.Part
+	p := faultyPart{repeats: repeats, Address: f.Part}
 	if named := parts.Named(host.Status.Hardware, []string{f.Part}); len(named) > 0 {
 		p.Kind = named[0].Kind
 		p.Model = named[0].Model
@@ -109,7 +108,7 @@ func tallyParts(faults []episode) (byPart, byModel []PartTally) {
 				k.node = ""
 			}
 			if all[k] == nil {
-				all[k] = &partFailures{PartTally: PartTally{Name: k.name, Nodes: []string{e.node}}, until: e.began.Add(-time.Second)}
+				all[k] = &partFailures{Name: k.name, Nodes: []string{e.node}, until: e.began.Add(-time.Second)}
 			}
 			all[k].add(e, &p)
 		}

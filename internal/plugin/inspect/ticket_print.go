@@ -182,7 +182,7 @@ func (p ticketPrinter) printParts(subjects []string, devices []fettlev1alpha1.Pa
 
 // identity returns what stays the same when a device goes missing.
 func identity(d fettlev1alpha1.Part) fettlev1alpha1.Part {
-	return fettlev1alpha1.Part{Kind: d.Kind, HostDevice: fettlev1alpha1.HostDevice{Address: d.Address, Serial: parts.ID(d)}}
+	return fettlev1alpha1.Part{Kind: d.Kind, Address: d.Address, Serial: parts.ID(d)}
 }
 
 func (p ticketPrinter) printDevice(d fettlev1alpha1.Part, subject string) {

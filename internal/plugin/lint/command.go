@@ -61,7 +61,7 @@ func Read(ctx context.Context, s *session.Session, selected cli.Files, args []st
 		return Result{}, session.Usagef("no file is specified; use -f FILE, or -f - for standard input")
 	}
 	files, err := selected.Read(s.In)
-	if missing := new(fs.PathError); errors.As(err, &missing) {
+	if missing, ok := errors.AsType[*fs.PathError](err); ok {
 		return Result{}, fmt.Errorf("cannot read %s: %w; check the path in -f", missing.Path, missing.Err)
 	}
 	if err != nil {

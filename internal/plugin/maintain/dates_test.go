@@ -49,10 +49,10 @@ func TestRequestForSeveralNodesLeavesOutThoseThatAreDone(t *testing.T) {
 		request       request
 		want, warning string
 	}{
-		"the same reason": {request{requestVerb: reboot, bulk: true, options: options{reason: "r"}}, "b c", "a: skipped, because a reboot with the same --reason already succeeded on " + when},
-		"a new reason":    {request{requestVerb: reboot, bulk: true, options: options{reason: "new"}}, "a b c", ""},
-		"another step":    {request{requestVerb: hold, bulk: true, options: options{reason: "r"}}, "a b c", ""},
-		"one named node":  {request{requestVerb: reboot, options: options{reason: "r"}}, "a b c", "requests another reboot"},
+		"the same reason": {request{requestVerb: reboot, bulk: true, reason: "r"}, "b c", "a: skipped, because a reboot with the same --reason already succeeded on " + when},
+		"a new reason":    {request{requestVerb: reboot, bulk: true, reason: "new"}, "a b c", ""},
+		"another step":    {request{requestVerb: hold, bulk: true, reason: "r"}, "a b c", ""},
+		"one named node":  {request{requestVerb: reboot, reason: "r"}, "a b c", "requests another reboot"},
 	} {
 		var out strings.Builder
 		got := test.request.skipDone(session.New(session.DefaultProgram, strings.NewReader(""), &out, &out), history, []string{"a", "b", "c"})

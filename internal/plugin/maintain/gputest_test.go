@@ -5,7 +5,6 @@ import (
 	"testing"
 	"time"
 
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 	"sigs.k8s.io/controller-runtime/pkg/client/fake"
 
@@ -50,7 +49,7 @@ func TestRepeatedGPUTestMustHaveTheSameDuration(t *testing.T) {
 		"another reason":   {parse("m", aTest, `spec: {reason: other}`), time.Hour, false},
 	} {
 		s, _ := capture()
-		r := &request{requestVerb: gpuTest, options: options{reason: "r"}, duration: test.duration}
+		r := &request{requestVerb: gpuTest, reason: "r", duration: test.duration}
 		orders, err := r.orders(map[string][]*fettlev1alpha1.Maintenance{"a": {test.earlier}}, []string{"a"}, time.Now())
 		must.NoError(t, err)
 		err = r.checkDuration(s, orders)
@@ -63,7 +62,7 @@ func TestRepeatedGPUTestMustHaveTheSameDuration(t *testing.T) {
 func TestShortPassDoesNotReplaceALongGPUTest(t *testing.T) {
 	for duration, want := range map[time.Duration]string{time.Minute: "b", time.Hour: "a b"} {
 		s, _ := capture()
-		r := &request{requestVerb: gpuTest, options: options{reason: "r"}, duration: duration, bulk: true}
+		r := &request{requestVerb: gpuTest, reason: "r", duration: duration, bulk: true}
 		if got := r.skipDone(s, []fettlev1alpha1.Maintenance{*parse("m", aTest, finished)}, []string{"a", "b"}); strings.Join(got, " ") != want {
 			t.Errorf("%s: got the nodes %q", duration, got)
 		}
@@ -75,7 +74,7 @@ func TestUntestableNodesAreNamedByCause(t *testing.T) {
 	must.NoError(t, fettlev1alpha1.AddToScheme(scheme))
 	builder := fake.NewClientBuilder().WithScheme(scheme)
 	for name, test := range map[string]*fettlev1alpha1.HostGPUTest{"able": {}, "cpu": nil, "mig1": {Unavailable: "MIG\nis on"}, "mig2": {Unavailable: "MIG\nis on"}} {
-		builder.WithObjects(&fettlev1alpha1.Host{ObjectMeta: metav1.ObjectMeta{Name: name}, Status: fettlev1alpha1.HostStatus{Agent: &fettlev1alpha1.HostAgent{}, GPUTest: test}})
+		builder.WithObjects(&fettlev1alpha1.Host{Name: name, Status: fettlev1alpha1.HostStatus{Agent: &fettlev1alpha1.HostAgent{}, GPUTest: test}})
 	}
 	s, out := capture()
 	if got := warnOfUntestable(t.Context(), s, builder.Build(), []string{"able", "bare", "cpu", "mig1", "mig2"}); strings.Join(got, " ") != "able" {

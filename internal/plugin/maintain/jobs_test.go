@@ -33,9 +33,9 @@ func TestAnnounceJobs(t *testing.T) {
 		"when idle without a selector": {request{whenIdle: true}, nil, "a", "a: jobs are running: ns/train\n"},
 	} {
 		c := fake.NewClientBuilder().WithScheme(scheme).WithObjects(
-			&fettlev1alpha1.FleetPolicy{ObjectMeta: metav1.ObjectMeta{Name: "default"}, Spec: fettlev1alpha1.FleetPolicySpec{PodNonInterruptLabels: test.protected}},
-			&corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: "ns", Name: "train", Labels: jobs.MatchLabels}, Spec: corev1.PodSpec{NodeName: "a"}},
-			&corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: "ns", Name: "web", Labels: map[string]string{"pod-template-hash": "x"}}, Spec: corev1.PodSpec{NodeName: "b"}},
+			&fettlev1alpha1.FleetPolicy{Name: "default", Spec: fettlev1alpha1.FleetPolicySpec{PodNonInterruptLabels: test.protected}},
+			&corev1.Pod{Namespace: "ns", Name: "train", Labels: jobs.MatchLabels, Spec: corev1.PodSpec{NodeName: "a"}},
+			&corev1.Pod{Namespace: "ns", Name: "web", Labels: map[string]string{"pod-template-hash": "x"}, Spec: corev1.PodSpec{NodeName: "b"}},
 		).Build()
 		var out strings.Builder
 		s := session.New(session.DefaultProgram, strings.NewReader(""), &out, &out)

@@ -83,9 +83,7 @@ func resume(ctx context.Context, s *session.Session, name string) error {
 		}
 	}
 	operate.WarnIfFleetPaused(ctx, s, c)
-	none := fettlev1alpha1.OperationList{Items: []fettlev1alpha1.Operation{}}
-	none.APIVersion = "v1"
-	none.Kind = "List"
+	none := fettlev1alpha1.OperationList{APIVersion: "v1", Kind: "List", Items: []fettlev1alpha1.Operation{}}
 	return s.Print(none, func() { fmt.Fprintln(s.Out, result) })
 }
 

@@ -238,8 +238,8 @@ const maxNodePrefix = 50
 func (r *request) newMaintenance(node string) *fettlev1alpha1.Maintenance {
 	prefix := strings.TrimRight(node[:min(len(node), maxNodePrefix)], "-.")
 	m := &fettlev1alpha1.Maintenance{
-		ObjectMeta: metav1.ObjectMeta{GenerateName: fmt.Sprintf("%s-%s-", prefix, r.verb())},
-		Spec:       fettlev1alpha1.MaintenanceSpec{NodeName: node, Reason: r.reason, Steps: []fettlev1alpha1.MaintenanceStep{r.step}, Urgency: fettlev1alpha1.UrgencyPlanned},
+		GenerateName: fmt.Sprintf("%s-%s-", prefix, r.verb()),
+		Spec:         fettlev1alpha1.MaintenanceSpec{NodeName: node, Reason: r.reason, Steps: []fettlev1alpha1.MaintenanceStep{r.step}, Urgency: fettlev1alpha1.UrgencyPlanned},
 	}
 	if r.step.TestGPUs != nil {
 		m.Spec.Steps[0].TestGPUs = &fettlev1alpha1.GPUTest{Duration: &metav1.Duration{Duration: r.duration}}

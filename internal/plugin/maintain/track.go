@@ -156,7 +156,7 @@ func (t *tracker) patch(ctx context.Context, m *fettlev1alpha1.Maintenance, vers
 	if err != nil {
 		return err
 	}
-	patched := &fettlev1alpha1.Maintenance{ObjectMeta: metav1.ObjectMeta{Name: m.Name}}
+	patched := &fettlev1alpha1.Maintenance{Name: m.Name}
 	if err := t.writer().Patch(ctx, patched, client.RawPatch(types.MergePatchType, patch), operate.FieldOwner, client.FieldValidation(metav1.FieldValidationStrict)); err != nil {
 		return err
 	}
@@ -329,7 +329,7 @@ func (t *tracker) finish(err error) error {
 	if err != nil && len(t.entries) == 0 {
 		return err
 	}
-	list := fettlev1alpha1.MaintenanceList{TypeMeta: metav1.TypeMeta{APIVersion: "v1", Kind: "List"}, Items: []fettlev1alpha1.Maintenance{}}
+	list := fettlev1alpha1.MaintenanceList{APIVersion: "v1", Kind: "List", Items: []fettlev1alpha1.Maintenance{}}
 	for _, e := range t.entries {
 		e.ManagedFields = nil
 		e.SetGroupVersionKind(fettlev1alpha1.GroupVersion.WithKind("Maintenance"))

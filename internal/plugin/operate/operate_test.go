@@ -4,15 +4,13 @@ import (
 	"strings"
 	"testing"
 
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 )
 
 func TestMatchNodes(t *testing.T) {
 	var nodes []Node
 	for _, name := range []string{"a.b", "a-b", "gpu-1", "gpu-10"} {
-		nodes = append(nodes, Node{ObjectMeta: metav1.ObjectMeta{Name: name}})
+		nodes = append(nodes, Node{Name: name})
 	}
 	for patterns, want := range map[string]string{
 		"gpu-1": "gpu-1", "a.b": "a.b", "node/a-b": "a-b", "gpu-.* gpu-1": "gpu-1 gpu-10", "gpu-1|a-b": "a-b gpu-1",

@@ -51,7 +51,7 @@ func (u *Submitter) Submit(ctx context.Context, c client.Client, what string, sp
 	if s.DryRun {
 		c = client.NewDryRunClient(c)
 	}
-	list := fettlev1alpha1.OperationList{TypeMeta: metav1.TypeMeta{APIVersion: "v1", Kind: "List"}, Items: operationsFor(specs)}
+	list := fettlev1alpha1.OperationList{APIVersion: "v1", Kind: "List", Items: operationsFor(specs)}
 	for i := range list.Items {
 		if err := c.Create(ctx, &list.Items[i], FieldOwner); err != nil {
 			return fmt.Errorf("create Operation %d of %d: %w", i+1, len(list.Items), err)

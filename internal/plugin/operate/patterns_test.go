@@ -3,13 +3,11 @@ package operate
 import (
 	"strings"
 	"testing"
-
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
 
 func numberedNodes() (nodes []Node) {
 	for name := range strings.FieldsSeq("gpu-1 gpu-2 gpu-10 gpu-11 gpu-12 n09 n10 r1-n1.lan r1-n2.lan r2-n1.lan r2-n2.lan") {
-		nodes = append(nodes, Node{ObjectMeta: metav1.ObjectMeta{Name: name}})
+		nodes = append(nodes, Node{Name: name})
 	}
 	return nodes
 }

@@ -9,7 +9,6 @@ import (
 
 	"github.com/spf13/cobra"
 	apimeta "k8s.io/apimachinery/pkg/api/meta"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
@@ -88,7 +87,7 @@ func (o retryOptions) run(ctx context.Context, u *Submitter, name string) error 
 	}
 	WarnIfStopped(s, nw)
 	if len(specs) == 0 {
-		empty := fettlev1alpha1.OperationList{TypeMeta: metav1.TypeMeta{APIVersion: "v1", Kind: "List"}, Items: []fettlev1alpha1.Operation{}}
+		empty := fettlev1alpha1.OperationList{APIVersion: "v1", Kind: "List", Items: []fettlev1alpha1.Operation{}}
 		return s.Print(empty, func() {
 			fmt.Fprintf(s.Out, "Nothing to retry: no matching work of NodeWright %s has failed. To see what it waits for, run: %s\n", nw.Name, s.Hints().Plugin("why", "nodewright/"+nw.Name))
 		})

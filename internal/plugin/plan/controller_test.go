@@ -46,7 +46,7 @@ func (c *trial) oneIn(n int) bool { return c.random.IntN(n) == 0 }
 func (c *trial) create(object client.Object) { must.NoError(c.t, c.Create(c.t.Context(), object)) }
 
 func (c *trial) patchNode(i int, patch string) {
-	node := &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: c.nodes.Name(i)}}
+	node := &corev1.Node{Name: c.nodes.Name(i)}
 	must.NoError(c.t, c.Patch(c.t.Context(), node, client.RawPatch(types.MergePatchType, []byte(patch))))
 }
 
@@ -58,14 +58,14 @@ var reboot = fettlev1alpha1.MaintenanceStep{Reboot: &fettlev1alpha1.EmptyStep{}}
 
 func (c *trial) maintenance(prefix string, i int, step fettlev1alpha1.MaintenanceStep, urgency fettlev1alpha1.Urgency) *fettlev1alpha1.Maintenance {
 	return &fettlev1alpha1.Maintenance{
-		ObjectMeta: metav1.ObjectMeta{Name: prefix + c.nodes.Name(i)},
-		Spec:       fettlev1alpha1.MaintenanceSpec{NodeName: c.nodes.Name(i), Steps: []fettlev1alpha1.MaintenanceStep{step}, Urgency: urgency},
+		Name: prefix + c.nodes.Name(i),
+		Spec: fettlev1alpha1.MaintenanceSpec{NodeName: c.nodes.Name(i), Steps: []fettlev1alpha1.MaintenanceStep{step}, Urgency: urgency},
 	}
 }
 
 // addPolicy creates a FleetPolicy whose gate needs an object.
 func (c *trial) addPolicy(gate *corev1.ConfigMap) {
-	policy := &fettlev1alpha1.FleetPolicy{ObjectMeta: metav1.ObjectMeta{Name: fettlev1alpha1.FleetPolicyName}}
+	policy := &fettlev1alpha1.FleetPolicy{Name: fettlev1alpha1.FleetPolicyName}
 	policy.Spec.HealthGate = &fettlev1alpha1.HealthGate{Objects: []fettlev1alpha1.GateObject{{APIVersion: "v1", Kind: "ConfigMap", Namespace: gate.Namespace, Name: gate.Name}}}
 	if !c.oneIn(4) {
 		policy.Spec.Disruption = &fettlev1alpha1.DisruptionPolicy{MaxUnavailable: intstr.FromInt(2 + c.random.IntN(6))}
@@ -90,8 +90,8 @@ func (c *trial) disturb(i int) {
 		c.label(i, "nvidia.com/gpu-driver-upgrade-state", "drain-required")
 	case 1:
 		c.create(&coordinationv1.Lease{
-			ObjectMeta: metav1.ObjectMeta{Namespace: view.LeaseNamespace, Name: view.LeasePrefix + c.nodes.Name(i)},
-			Spec:       coordinationv1.LeaseSpec{HolderIdentity: new("remediator"), LeaseDurationSeconds: new(int32(3600)), RenewTime: new(metav1.NowMicro())},
+			Namespace: view.LeaseNamespace, Name: view.LeasePrefix + c.nodes.Name(i),
+			Spec: coordinationv1.LeaseSpec{HolderIdentity: new("remediator"), LeaseDurationSeconds: new(int32(3600)), RenewTime: new(metav1.NowMicro())},
 		})
 	case 2:
 		c.label(i, "window", "noon")
@@ -159,16 +159,16 @@ func (c *trial) planned(change forecast.Change, waits sets.Set[string]) sets.Set
 
 // prepare brings the cluster into a random state, and returns a random change.
 func (c *trial) prepare() (change forecast.Change) {
-	gate := &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "router"}}
+	gate := &corev1.ConfigMap{Namespace: "default", Name: "router"}
 	c.create(gate)
-	c.create(&corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: view.LeaseNamespace}})
+	c.create(&corev1.Namespace{Name: view.LeaseNamespace})
 	c.addPolicy(gate)
 	c.StartController()
 	time.Sleep(20 * time.Second)
 	for i := range c.nodes.Size() {
 		c.disturb(i)
 	}
-	nw := &nodewrightv1alpha1.NodeWright{ObjectMeta: metav1.ObjectMeta{Name: "kernel"}}
+	nw := &nodewrightv1alpha1.NodeWright{Name: "kernel"}
 	nw.Spec.InterruptionBudget = &nodewrightv1alpha1.InterruptionBudget{Count: new(int32(1))}
 	kernel := nodewrightv1alpha1.Package{Version: "1.0.0", Image: "example.com/kernel"}
 	if !c.oneIn(5) {
@@ -202,7 +202,7 @@ func (c *trial) apply(change forecast.Change) {
 		c.create(m)
 	}
 	for _, nw := range change.NodeWrights {
-		stored := &nodewrightv1alpha1.NodeWright{ObjectMeta: metav1.ObjectMeta{Name: nw.Name}}
+		stored := &nodewrightv1alpha1.NodeWright{Name: nw.Name}
 		_, err := controllerutil.CreateOrPatch(c.t.Context(), c, stored, func() error {
 			stored.Spec = nw.Spec
 			return nil

@@ -116,7 +116,7 @@ func (s *Session) isAPIServer(address string) bool {
 func (s *Session) explainUnreachable(request *url.Error) string {
 	config, _ := s.config() // isAPIServer has checked it
 	next := "check the network and the context: kubectl config current-context"
-	if certificate := new(tls.CertificateVerificationError); errors.As(request, &certificate) {
+	if _, isUntrusted := errors.AsType[*tls.CertificateVerificationError](request); isUntrusted {
 		next = "check the certificate authority in the kubeconfig"
 	}
 	return OneLine(fmt.Sprintf("cannot reach the cluster at %s: %v; %s", config.Host, request.Err, next))

@@ -65,8 +65,8 @@ func (s *Session) Poll(ctx context.Context, timeout time.Duration, check func(co
 }
 
 func transient(err error) bool {
-	var request *url.Error
-	return errors.As(err, &request) || apierrors.IsServiceUnavailable(err) || apierrors.IsInternalError(err) || apierrors.IsTooManyRequests(err) ||
+	_, isUnreachable := errors.AsType[*url.Error](err)
+	return isUnreachable || apierrors.IsServiceUnavailable(err) || apierrors.IsInternalError(err) || apierrors.IsTooManyRequests(err) ||
 		apierrors.IsTimeout(err) || apierrors.IsServerTimeout(err)
 }
 

@@ -94,7 +94,7 @@ func (r *request) objects(o *fleet.Objects) (all []fettlev1alpha1.Silence, err e
 	if err := validate(r.spec.SilencedFault, o.Hosts); err != nil {
 		return nil, session.Usagef("%v", err)
 	}
-	s := fettlev1alpha1.Silence{ObjectMeta: metav1.ObjectMeta{GenerateName: strings.ToLower(r.spec.Reason) + "-"}, Spec: r.spec}
+	s := fettlev1alpha1.Silence{GenerateName: strings.ToLower(r.spec.Reason) + "-", Spec: r.spec}
 	s.Spec.Expires = metav1.NewTime(o.Now.Add(r.length).UTC().Truncate(time.Second))
 	if len(r.nodes) == 0 {
 		if s.Spec.NodeSelector, err = parseSelector(r.selector); err != nil {

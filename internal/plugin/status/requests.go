@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/fettle-dev/fettle/internal/decide/maintenance"
 	"github.com/fettle-dev/fettle/internal/decide/requests"
@@ -52,7 +53,8 @@ func missedRequests(o *fleet.Objects, hints advice.Hints) (problems []Problem) {
 
 // DescribeProgress returns the line for the requests with one reason.
 func DescribeProgress(p requests.Progress) string {
-	line := fmt.Sprintf("%s: %d of %d done", text.Truncate(p.Reason, maxRequestReason), len(p.Nodes[requests.Done]), p.Total)
+	var line strings.Builder
+	fmt.Fprintf(&line, "%s: %d of %d done", text.Truncate(p.Reason, maxRequestReason), len(p.Nodes[requests.Done]), p.Total)
 	for _, s := range []struct {
 		state requests.State
 		words string
@@ -61,8 +63,8 @@ func DescribeProgress(p requests.Progress) string {
 		{requests.Failed, "failed"}, {requests.HasExpired, "expired"}, {requests.Cancelled, "cancelled"},
 	} {
 		if count := len(p.Nodes[s.state]); count > 0 {
-			line += fmt.Sprintf(", %d %s", count, s.words)
+			fmt.Fprintf(&line, ", %d %s", count, s.words)
 		}
 	}
-	return line
+	return line.String()
 }

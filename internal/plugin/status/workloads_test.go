@@ -46,7 +46,7 @@ func TestStatusNamesTheLikelyCause(t *testing.T) {
 	} {
 		o := fleettest.Cluster(t)
 		for i := range 3 {
-			host := fettlev1alpha1.Host{ObjectMeta: metav1.ObjectMeta{Name: fmt.Sprint("n", i)}, Status: status{
+			host := fettlev1alpha1.Host{Name: fmt.Sprint("n", i), Status: status{
 				Faults:    []fettlev1alpha1.HostFault{{Check: "gpu-nvml", Reason: "NVMLHung", Start: ago(50 + i), Pods: []string{"team/train-0"}}},
 				Workloads: fleet.Workloads{{Workload: train, Check: "gpu-nvml", Reason: "NVMLHung", Start: ago(50 + i)}},
 			}}

@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/sets"
 
 	nodewrightv1alpha1 "github.com/fettle-dev/fettle/api/nodewright/v1alpha1"
@@ -46,7 +45,7 @@ func nodeWrightsOn(nodes []corev1.Node) (all []nodewrightv1alpha1.NodeWright) {
 		names.Insert(slices.Collect(maps.Keys(nodemeta.Failures(&nodes[i])))...)
 	}
 	for _, name := range sets.List(names) {
-		all = append(all, nodewrightv1alpha1.NodeWright{ObjectMeta: metav1.ObjectMeta{Name: name}})
+		all = append(all, nodewrightv1alpha1.NodeWright{Name: name})
 	}
 	return all
 }

@@ -10,7 +10,6 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/client-go/kubernetes"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -51,7 +50,7 @@ func watchSimulated(t *testing.T, test func(*watched)) {
 }
 
 func (w *watched) addNode(name string) {
-	must.NoError(w.t, w.admin.Create(w.t.Context(), &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: name}}))
+	must.NoError(w.t, w.admin.Create(w.t.Context(), &corev1.Node{Name: name}))
 }
 
 // expect checks the latest snapshot after a time. stale is a part of its cause, or "" if it must be current.

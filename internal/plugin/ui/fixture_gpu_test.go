@@ -46,7 +46,7 @@ func gpuFleet(nodes int, name func(int) string) *simulation {
 	s := simulateNamed(nodes, name)
 	s.Policy.Spec.Disruption.TopologyKey = rackLabel
 	s.Rules = []readinessv1alpha1.NodeReadinessRule{{
-		ObjectMeta: metav1.ObjectMeta{Name: "healthy", UID: "rule"},
+		Name: "healthy", UID: "rule",
 		Spec: readinessv1alpha1.NodeReadinessRuleSpec{
 			Conditions: []readinessv1alpha1.ConditionRequirement{{Type: fettlev1alpha1.ConditionHealthy, RequiredStatus: corev1.ConditionTrue}},
 			Taint:      readinessv1alpha1.TaintSpec{Key: "readiness.k8s.io/healthy", Effect: corev1.TaintEffectNoSchedule},

@@ -17,7 +17,7 @@ const oneDay = 24 * time.Hour
 // recordFor makes the records of the controller and the agents go back for a time.
 func (s *simulation) recordFor(d time.Duration) {
 	coverage := capacity.Coverage{From: ago(d).Time, Until: s.Now}.Extend(time.Time{}, s.Now)
-	s.Watchdog = &coordinationv1.Lease{ObjectMeta: metav1.ObjectMeta{Annotations: map[string]string{capacity.CoverageAnnotation: coverage}}}
+	s.Watchdog = &coordinationv1.Lease{Annotations: map[string]string{capacity.CoverageAnnotation: coverage}}
 	for i := range s.Hosts {
 		s.Hosts[i].Status.FaultsSince = new(ago(d))
 		s.Hosts[i].Status.Hardware = hardware(i)
@@ -73,8 +73,8 @@ func (s *simulation) awaitTechnician(i int, check fettlev1alpha1.HostCheck, sinc
 func (s *simulation) silenceFan(i int) {
 	silenced := fettlev1alpha1.SilencedFault{Reason: "FanFailed", Part: "FAN3", Expires: ago(-oneDay)}
 	s.Silences = append(s.Silences, fettlev1alpha1.Silence{
-		ObjectMeta: metav1.ObjectMeta{Name: s.Nodes[i].Name + "-fan"},
-		Spec:       fettlev1alpha1.SilenceSpec{NodeName: s.Nodes[i].Name, SilencedFault: silenced, Author: "on-call", Comment: "unused header"},
+		Name: s.Nodes[i].Name + "-fan",
+		Spec: fettlev1alpha1.SilenceSpec{NodeName: s.Nodes[i].Name, SilencedFault: silenced, Author: "on-call", Comment: "unused header"},
 	})
 	s.Hosts[i].Spec.Silences = append(s.Hosts[i].Spec.Silences, silenced)
 	s.Hosts[i].Status.Faults = append(s.Hosts[i].Status.Faults, fettlev1alpha1.HostFault{

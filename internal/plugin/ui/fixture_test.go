@@ -48,21 +48,21 @@ func nodeName(i int) string { return fmt.Sprintf("gpu-%04d", i) }
 func simulate(nodes int) *simulation { return simulateNamed(nodes, nodeName) }
 
 func simulateNamed(nodes int, nameOf func(int) string) *simulation {
-	s := &simulation{Objects: fleet.Objects{Now: time.Now(), Policy: &fettlev1alpha1.FleetPolicy{
+	s := &simulation{Now: time.Now(), Policy: &fettlev1alpha1.FleetPolicy{
 		Spec:   fettlev1alpha1.FleetPolicySpec{Disruption: &fettlev1alpha1.DisruptionPolicy{MaxUnavailable: intstr.FromString("2%")}},
 		Status: fettlev1alpha1.FleetPolicyStatus{Verdict: "Normal", Message: "agents are reporting"},
-	}}}
+	}}
 	created := ago(30 * 24 * time.Hour)
 	for i := range nodes {
 		name := nameOf(i)
 		s.Nodes = append(s.Nodes, corev1.Node{
-			ObjectMeta: metav1.ObjectMeta{Name: name, UID: types.UID(name), CreationTimestamp: created, Labels: map[string]string{
+			Name: name, UID: types.UID(name), CreationTimestamp: created, Labels: map[string]string{
 				corev1.LabelHostname: name, corev1.LabelTopologyZone: fmt.Sprintf("zone-%c", 'a'+i*4/nodes), rackLabel: fmt.Sprintf("rack-%d", i/50),
-			}},
+			},
 			Status: corev1.NodeStatus{Conditions: []corev1.NodeCondition{{Type: corev1.NodeReady, Status: corev1.ConditionTrue, Reason: "KubeletReady", LastTransitionTime: created}}},
 		})
 		s.Hosts = append(s.Hosts, fettlev1alpha1.Host{
-			ObjectMeta: metav1.ObjectMeta{Name: name}, Spec: fettlev1alpha1.HostSpec{NodeUID: types.UID(name)},
+			Name: name, Spec: fettlev1alpha1.HostSpec{NodeUID: types.UID(name)},
 			Status: fettlev1alpha1.HostStatus{
 				Conditions: []metav1.Condition{{Type: fettlev1alpha1.HostReady, Status: metav1.ConditionTrue}},
 				Agent:      &fettlev1alpha1.HostAgent{Version: "0.4.0", StartedAt: ago(50 * time.Hour)},
@@ -111,23 +111,22 @@ func (s *simulation) rollOut(name string, first int, sizes ...int) *nodewrightv1
 			progress := fettlev1alpha1.WorkProgress{NodeWright: name, UID: types.UID(name), AdmissionID: "a", Status: nodewrightv1alpha1.StatusComplete}
 			if batch == len(sizes)-1 {
 				progress.Status, statuses[s.Nodes[next].Name], s.Nodes[next].Spec.Unschedulable = nodewrightv1alpha1.StatusInProgress, nodewrightv1alpha1.StatusInProgress, true
-				progress.Packages = []fettlev1alpha1.PackageProgress{{Since: ago(3 * time.Minute), PackageStatus: nodewrightv1alpha1.PackageStatus{
-					Name: "driver", Version: "2.1.0", Stage: "interrupt", State: "in_progress",
-				}}}
+				progress.Packages = []fettlev1alpha1.PackageProgress{{Since: ago(3 * time.Minute),
+					Name: "driver", Version: "2.1.0", Stage: "interrupt", State: "in_progress"}}
 			} else {
 				admission.Outcome = fettlev1alpha1.AdmissionSucceeded
 			}
 			s.HostWorks = append(s.HostWorks, fettlev1alpha1.HostWork{
-				ObjectMeta: metav1.ObjectMeta{Name: s.Nodes[next].Name},
-				Spec:       fettlev1alpha1.HostWorkSpec{NodeUID: s.Nodes[next].UID, Work: []fettlev1alpha1.PlannedWork{{NodeWright: name, UID: types.UID(name), Admission: admission}}},
-				Status:     fettlev1alpha1.HostWorkStatus{Work: []fettlev1alpha1.WorkProgress{progress}},
+				Name:   s.Nodes[next].Name,
+				Spec:   fettlev1alpha1.HostWorkSpec{NodeUID: s.Nodes[next].UID, Work: []fettlev1alpha1.PlannedWork{{NodeWright: name, UID: types.UID(name), Admission: admission}}},
+				Status: fettlev1alpha1.HostWorkStatus{Work: []fettlev1alpha1.WorkProgress{progress}},
 			})
 			next++
 		}
 	}
 	complete, total := next-first-last, max(len(s.Nodes)/4, next-first)
 	s.NodeWrights = append(s.NodeWrights, nodewrightv1alpha1.NodeWright{
-		ObjectMeta: metav1.ObjectMeta{Name: name, UID: types.UID(name)},
+		Name: name, UID: types.UID(name),
 		Status: nodewrightv1alpha1.NodeWrightStatus{
 			Status: nodewrightv1alpha1.StatusInProgress, NodeStatus: statuses, CompleteNodes: fmt.Sprintf("%d/%d", complete, total), PackageList: "driver:2.1.0",
 			CompartmentStatuses: map[string]nodewrightv1alpha1.CompartmentStatus{"training": {
@@ -150,12 +149,12 @@ func (s *simulation) haltRollout(name string, node int) {
 // repair adds a repair of a node by the policy gpu-nodes, which has started unless it is Waiting.
 func (s *simulation) repair(i int, phase fettlev1alpha1.MaintenancePhase) *fettlev1alpha1.Maintenance {
 	if len(s.RepairPolicies) == 0 {
-		s.RepairPolicies = []fettlev1alpha1.RepairPolicy{{ObjectMeta: metav1.ObjectMeta{Name: "gpu-nodes"}, Status: fettlev1alpha1.RepairPolicyStatus{
+		s.RepairPolicies = []fettlev1alpha1.RepairPolicy{{Name: "gpu-nodes", Status: fettlev1alpha1.RepairPolicyStatus{
 			Nodes: int32(len(s.Nodes)), Conditions: []metav1.Condition{{Type: fettlev1alpha1.RepairPolicyReady, Reason: string(fettlev1alpha1.RepairApprove)}},
 		}}}
 	}
 	m := fettlev1alpha1.Maintenance{
-		ObjectMeta: metav1.ObjectMeta{Name: s.Nodes[i].Name + "-5f2c", CreationTimestamp: ago(13 * time.Minute)},
+		Name: s.Nodes[i].Name + "-5f2c", CreationTimestamp: ago(13 * time.Minute),
 		Spec: fettlev1alpha1.MaintenanceSpec{
 			NodeName: s.Nodes[i].Name, Reason: "interfaces reports InterfaceDown", Steps: []fettlev1alpha1.MaintenanceStep{{Reboot: &fettlev1alpha1.EmptyStep{}}},
 			Repair: &fettlev1alpha1.Repair{Policy: "gpu-nodes", Rule: "link"},

@@ -23,9 +23,9 @@ func inJanuary(day int) *metav1.Time {
 func (s *simulation) request(i int, spec fettlev1alpha1.MaintenanceSpec, wait fettlev1alpha1.WaitingFor) *fettlev1alpha1.Maintenance {
 	spec.NodeName = s.Nodes[i].Name
 	s.Maintenances = append(s.Maintenances, fettlev1alpha1.Maintenance{
-		ObjectMeta: metav1.ObjectMeta{Name: fmt.Sprint("request-", len(s.Maintenances)), CreationTimestamp: ago(time.Hour)},
-		Spec:       spec,
-		Status:     fettlev1alpha1.MaintenanceStatus{Phase: fettlev1alpha1.MaintenanceWaiting, NodeUID: s.Nodes[i].UID, WaitingFor: &wait},
+		Name: fmt.Sprint("request-", len(s.Maintenances)), CreationTimestamp: ago(time.Hour),
+		Spec:   spec,
+		Status: fettlev1alpha1.MaintenanceStatus{Phase: fettlev1alpha1.MaintenanceWaiting, NodeUID: s.Nodes[i].UID, WaitingFor: &wait},
 	})
 	return &s.Maintenances[len(s.Maintenances)-1]
 }

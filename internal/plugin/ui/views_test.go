@@ -100,7 +100,7 @@ func TestDetailsIgnoreAnEarlierNodeOfTheSameName(t *testing.T) {
 	s := simulate(1)
 	s.failCheck(0, linkDown)
 	s.rollOut("driver", 0, 1)
-	s.Nodes[0] = corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "gpu-0000", UID: "new"}}
+	s.Nodes[0] = corev1.Node{Name: "gpu-0000", UID: "new"}
 	if d := newSnapshot(&s.Objects, testHints, "").details("gpu-0000", nodeObjects{}); d.Node == nil || d.Health != nil || len(d.Timeline) > 0 {
 		t.Errorf("details: %+v", d)
 	}

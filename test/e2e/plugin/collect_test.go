@@ -53,7 +53,7 @@ func TestLogs(t *testing.T) {
 	pod := c.addAgentPod(t, node, "")
 	pod.writeStepLog(t, "apply.sh", 1, "applied", "\x1b[2Jcleared")
 	pod.writeStepLog(t, "config.sh", 2, "configured")
-	must.NoError(t, c.Client.Status().Patch(t.Context(), &fettlev1alpha1.Host{ObjectMeta: metav1.ObjectMeta{Name: unit}},
+	must.NoError(t, c.Client.Status().Patch(t.Context(), &fettlev1alpha1.Host{Name: unit},
 		client.RawPatch(types.MergePatchType, []byte(`{"status":{"agent":{"mode":"Service"}}}`))))
 
 	reader := c.viewerWith(t, "logs-reader", `{apiGroups: [""], resources: [pods], verbs: [list]}`, `{apiGroups: [""], resources: [pods/exec], verbs: [create]}`)
@@ -91,7 +91,7 @@ func TestLogs(t *testing.T) {
 	}
 	awaitCount("configured", 1)
 	setPhase := func(phase corev1.PodPhase) {
-		must.NoError(t, c.Client.Status().Patch(t.Context(), &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: "fettle-system", Name: "nodeagent-" + node}},
+		must.NoError(t, c.Client.Status().Patch(t.Context(), &corev1.Pod{Namespace: "fettle-system", Name: "nodeagent-" + node},
 			client.RawPatch(types.MergePatchType, fmt.Appendf(nil, `{"status":{"phase":%q}}`, phase))))
 	}
 	setPhase(corev1.PodPending)

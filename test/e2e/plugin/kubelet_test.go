@@ -14,7 +14,6 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/cri-streaming/pkg/streaming/remotecommand"
 	utilexec "k8s.io/utils/exec"
@@ -40,10 +39,10 @@ func (c *cluster) addAgentPod(t *testing.T, node, log string) *agentPod {
 	t.Cleanup(server.Close)
 	status := fmt.Sprintf(`{"status":{"addresses":[{"type":"InternalIP","address":"127.0.0.1"}],"daemonEndpoints":{"kubeletEndpoint":{"Port":%d}}}}`,
 		server.Listener.Addr().(*net.TCPAddr).Port)
-	must.NoError(t, c.Client.Status().Patch(t.Context(), &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: node}}, client.RawPatch(types.MergePatchType, []byte(status))))
+	must.NoError(t, c.Client.Status().Patch(t.Context(), &corev1.Node{Name: node}, client.RawPatch(types.MergePatchType, []byte(status))))
 	pod := &corev1.Pod{
-		ObjectMeta: metav1.ObjectMeta{Namespace: "fettle-system", Name: "nodeagent-" + node, Labels: map[string]string{"app.kubernetes.io/name": "nodeagent-gpu"}},
-		Spec:       corev1.PodSpec{NodeName: node, ServiceAccountName: "nodeagent", Containers: []corev1.Container{{Name: "nodeagent", Image: "none"}}},
+		Namespace: "fettle-system", Name: "nodeagent-" + node, Labels: map[string]string{"app.kubernetes.io/name": "nodeagent-gpu"},
+		Spec: corev1.PodSpec{NodeName: node, ServiceAccountName: "nodeagent", Containers: []corev1.Container{{Name: "nodeagent", Image: "none"}}},
 	}
 	c.createRunning(t, pod)
 	return a
@@ -74,7 +73,7 @@ func (a *agentPod) ExecInContainer(ctx context.Context, _, _, _ string, command 
 	cmd := exec.CommandContext(ctx, a.binary, command[1:]...)
 	cmd.Env, cmd.Stdout, cmd.Stderr = []string{"PATH=", "TZ=UTC", "FETTLE_HOST_ROOT=" + a.hostRoot, "FETTLE_STATE_DIR=" + a.hostRoot}, out, errOut
 	err := cmd.Run()
-	if exit := new(exec.ExitError); errors.As(err, &exit) {
+	if exit, ok := errors.AsType[*exec.ExitError](err); ok {
 		return utilexec.CodeExitError{Err: err, Code: exit.ExitCode()}
 	}
 	return err

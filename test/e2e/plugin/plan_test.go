@@ -41,14 +41,14 @@ func (c *cluster) addGuardedPod(t *testing.T, app, node string) *corev1.Pod {
 	t.Helper()
 	labels := map[string]string{"app": app, "pod-template-hash": "1"} // it is no job
 	budget := &policyv1.PodDisruptionBudget{
-		ObjectMeta: metav1.ObjectMeta{Namespace: "fettle-system", Name: app}, Spec: policyv1.PodDisruptionBudgetSpec{Selector: &metav1.LabelSelector{MatchLabels: labels}},
+		Namespace: "fettle-system", Name: app, Spec: policyv1.PodDisruptionBudgetSpec{Selector: &metav1.LabelSelector{MatchLabels: labels}},
 	}
 	must.NoError(t, c.Client.Create(t.Context(), budget))
 	budget.Status.ObservedGeneration = budget.Generation // otherwise an eviction is retried for minutes
 	must.NoError(t, c.Client.Status().Update(t.Context(), budget))
 	pod := &corev1.Pod{
-		ObjectMeta: metav1.ObjectMeta{Namespace: "fettle-system", Name: app + "-0", Labels: labels},
-		Spec:       corev1.PodSpec{NodeName: node, ServiceAccountName: "nodeagent", Containers: []corev1.Container{{Name: "c", Image: "none"}}},
+		Namespace: "fettle-system", Name: app + "-0", Labels: labels,
+		Spec: corev1.PodSpec{NodeName: node, ServiceAccountName: "nodeagent", Containers: []corev1.Container{{Name: "c", Image: "none"}}},
 	}
 	c.createRunning(t, pod)
 	return pod

@@ -7,7 +7,6 @@ import (
 	"testing"
 
 	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
 	"github.com/fettle-dev/fettle/internal/plugin/tickets"
@@ -65,7 +64,7 @@ func TestTicketAndVerifiedRelease(t *testing.T) {
 	expectCode(t, c.run(t, "release", other, "--force", "--wait", "-y"), 0, moved, "still has a fault", "without verification")
 	c.expectNode(t, f, 1, false, 0)
 
-	must.NoError(t, c.Client.Delete(t.Context(), &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: node}}))
+	must.NoError(t, c.Client.Delete(t.Context(), &corev1.Node{Name: node}))
 	for _, arg := range []string{node, "maintenance/" + c.maintenancesOf(t, node)[0].Name} {
 		inOrder(t, c.outputOf(t, "ticket", arg), broken.Serial, "Deleted", ticket.System.Serial, "Xid 79", "reboot at")
 	}
@@ -113,6 +112,6 @@ func TestTicketAndFaultsSelectNodes(t *testing.T) {
 	contains(t, c.outputOf(t, "ticket", a, b), "WAITS FOR", "Node "+a, "Node "+b)
 	contains(t, c.outputOf(t, "ticket", "--all"), a, b)
 
-	must.NoError(t, c.Client.Delete(t.Context(), &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: deleted}}))
+	must.NoError(t, c.Client.Delete(t.Context(), &corev1.Node{Name: deleted}))
 	contains(t, c.outputOf(t, "faults", a, deleted), a)
 }

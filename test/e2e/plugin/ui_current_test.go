@@ -9,7 +9,6 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/fettle-dev/fettle/internal/plugin/session"
@@ -58,8 +57,8 @@ func TestSafeToSwitchOffNeedsCurrentEvidence(t *testing.T) {
 
 	c.controller.Stop(time.Minute)
 	job := &corev1.Pod{
-		ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "job"},
-		Spec:       corev1.PodSpec{NodeName: node, Containers: []corev1.Container{{Name: "main", Image: "example.com/job"}}},
+		Namespace: "default", Name: "job",
+		Spec: corev1.PodSpec{NodeName: node, Containers: []corev1.Container{{Name: "main", Image: "example.com/job"}}},
 	}
 	c.mustKubectl(t, "create", "serviceaccount", "default")
 	c.createRunning(t, job)
@@ -94,7 +93,7 @@ func TestPageIsLiveOnlyWhileItIsCurrent(t *testing.T) {
 	nodes := 0
 	addNode := func() {
 		nodes++
-		must.NoError(t, c.Client.Create(t.Context(), &corev1.Node{ObjectMeta: metav1.ObjectMeta{GenerateName: "node-"}}))
+		must.NoError(t, c.Client.Create(t.Context(), &corev1.Node{GenerateName: "node-"}))
 	}
 	addNode()
 	path := relay.ForTest(t, strings.TrimPrefix(c.Config().Host, "https://"))

@@ -6,7 +6,6 @@ import (
 	"strings"
 	"testing"
 
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/yaml"
 
 	fettlev1alpha1 "github.com/fettle-dev/fettle/api/fettle/v1alpha1"
@@ -99,7 +98,7 @@ func AsJSON(t *testing.T, value any) string {
 
 // Maintenance returns a Maintenance of node a with the reason r, into which the parts are merged. It panics if one is invalid.
 func Maintenance(name string, parts ...string) *fettlev1alpha1.Maintenance {
-	m := &fettlev1alpha1.Maintenance{ObjectMeta: metav1.ObjectMeta{Name: name, UID: "uid"}, Spec: fettlev1alpha1.MaintenanceSpec{NodeName: "a", Reason: "r"}}
+	m := &fettlev1alpha1.Maintenance{Name: name, UID: "uid", Spec: fettlev1alpha1.MaintenanceSpec{NodeName: "a", Reason: "r"}}
 	for _, part := range parts {
 		if err := yaml.UnmarshalStrict([]byte(part), m); err != nil {
 			panic(err)
