@@ -111,6 +111,13 @@ func (s *state) runsJob(node string) bool {
 	return anyOf(s.pods, func(p *corev1.Pod) bool { return p.Spec.NodeName == node && isJob(p) })
 }
 
+// jobsAreTerminating reports whether all jobs of a node have been deleted. Such a pod can hang, but has no work left to protect.
+func (s *state) jobsAreTerminating(node string) bool {
+	return !anyOf(s.pods, func(p *corev1.Pod) bool {
+		return p.Spec.NodeName == node && (isJob(p) || p.Labels["app"] == ProtectedApp) && p.DeletionTimestamp == nil
+	})
+}
+
 func isJob(p *corev1.Pod) bool { return isOwnedBy(p, "Job") }
 
 func isOwnedBy(p *corev1.Pod, kind string) bool {

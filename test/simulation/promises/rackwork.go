@@ -67,7 +67,7 @@ func rackRunsJobs(h *history, w work) bool {
 	drainedBefore := h.now().hasWork(w.node, func(other work) bool { return other.workKey != w.workKey && isCommitted(other) })
 	return w.protects && !drainedBefore && slices.ContainsFunc(h.now().rackPeers(w), func(peer work) bool {
 		return !peer.started.After(w.started) && h.always(w.started.Add(-lag), func(s *state) bool {
-			return s.waitsForPods(peer) && IsReady(s.node(peer.node)) && !s.ignored(peer.node) && !s.Outage && !s.Lossy
+			return s.waitsForPods(peer) && !s.jobsAreTerminating(peer.node) && IsReady(s.node(peer.node)) && !s.ignored(peer.node) && !s.Outage && !s.Lossy
 		})
 	})
 }
