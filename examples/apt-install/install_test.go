@@ -22,8 +22,7 @@ cp /srv/deb/DEBIAN/control Packages
 printf 'Filename: ./kernel.deb\nSize: %s\nSHA256: %.64s\n' "$(stat --format=%s kernel.deb)" "$(sha256sum kernel.deb)" >> Packages
 rm -rf /var/lib/apt/lists/*`
 
-func TestUpdateIsInstalledOnceTheMirrorHasIt(t *testing.T) {
-	tier.BeyondCI(t)
+func TestUpdateIsInstalledOrFails(t *testing.T) {
 	tier.Root(t)
 	here, err := filepath.Abs("package")
 	must.NoError(t, err)
@@ -44,15 +43,22 @@ func TestUpdateIsInstalledOnceTheMirrorHasIt(t *testing.T) {
 	}
 	run("nodeagent package lint /srv/package -f /srv/update.yaml --strict")
 
-	run(publish, "6.8.0-51.52")
-	_, err = m.Exec(t.Context(), "sh", "-c", "nodeagent apply --wait -f /srv/update.yaml --image apt-install=/srv/package")
-	if log := run("nodeagent logs apt-install"); err == nil || !strings.Contains(log, "linux-generic has version 6.8.0-51.52, but 6.8.0-52.53 is required") {
-		t.Fatalf("with an outdated mirror, got the error %v and the log:\n%s", err, log)
-	}
-
+	run(publish+"; dpkg --install kernel.deb", "6.8.0-51.52")
 	run(publish, "6.8.0-53.54")
-	run("nodeagent retry apt-install --wait")
+	run("nodeagent apply --wait -f /srv/update.yaml --image apt-install=/srv/package")
 	if got := run("dpkg-query --show --showformat='${Version}' linux-generic"); got != "6.8.0-53.54" {
 		t.Errorf("got version %q, want the mirror's newest", got)
+	}
+
+	for line, want := range map[string]string{
+		"linux-generic 6.8.0-60.61":    "has version 6.8.0-53.54, but 6.8.0-60.61 is required",
+		"linux-generic >= 6.8.0-52.53": "bad syntax",
+		"linux-generic":                "bad syntax",
+		"linux-aws 6.8.0-52.53":        "no packages found",
+	} {
+		const check = `mkdir -p /tmp/configmaps; echo "$1" > /tmp/configmaps/packages; ! SKYHOOK_DIR=/tmp /srv/package/skyhook_dir/check.sh 2>&1`
+		if got := run(check, line); !strings.Contains(got, want) {
+			t.Errorf("the check of %q printed %q, want %q", line, got, want)
+		}
 	}
 }

@@ -3,8 +3,8 @@
 set -eu
 grep . "$SKYHOOK_DIR/configmaps/packages" | while read -r name required; do
 	installed=$(dpkg-query --show --showformat='${Version}' "$name")
-	if dpkg --compare-versions "$installed" lt "$required"; then
-		echo "$name has version $installed, but $required is required; check the host's APT sources" >&2
+	if ! dpkg --validate-version "$required" || ! dpkg --compare-versions "$installed" ge "$required"; then
+		echo "$name has version $installed, but $required is required; check that version and the host's APT sources" >&2
 		exit 1
 	fi
 done
