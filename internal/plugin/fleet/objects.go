@@ -1,4 +1,4 @@
-// Package fleet loads the fleet, and summarizes its nodes, Maintenances and rollouts. It gives no advice. The packages advice,
+// Package fleet loads the fleet, and summarizes its nodes, Maintenances and rollouts. The packages advice,
 // history, tickets, status and why build on it, for the commands and for the web view.
 //
 // Loader reads Objects from the API server. Everything else is a pure function of Objects, so a caller may also fill them

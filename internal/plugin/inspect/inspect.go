@@ -1,4 +1,4 @@
-// Package inspect has the commands that only read the cluster: status, hosts, why, wait, faults, history, ticket, rollout
+// Package inspect has commands that only read the cluster: status, hosts, why, wait, faults, history, ticket, rollout
 // status and version. It loads objects with package fleet, and prints what the packages fleet, status, why, history and tickets compute.
 package inspect
 

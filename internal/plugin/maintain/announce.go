@@ -87,7 +87,7 @@ func (r *request) warnOfHistory(s *session.Session, history map[string][]*fettle
 		}
 		if o.overdue {
 			warnings.add("the eviction time has passed. The time is not changed, so that a repeated command cannot postpone the eviction by accident. "+
-				"To postpone the eviction, give --evict-after a date instead of a weekday or a duration", node)
+				"To postpone the eviction, set --evict-after to a calendar date, not to a weekday or a duration", node)
 		}
 		if o.earlier == nil {
 			warnings.add(r.describeEnd(history[node]), node)
@@ -131,7 +131,7 @@ func (r *request) describeEnd(history []*fettlev1alpha1.Maintenance) string {
 	case last.Spec.Cancelled:
 		return fmt.Sprintf("an earlier %s with the same --reason was cancelled. This command requests a new %[1]s", r.verb())
 	case last.Status.Reason == maintenance.Expired && ownDates(last).Has(evictAfterFlag):
-		return fmt.Sprintf("an earlier %s with the same --reason has expired. The new %[1]s does not keep the --%s that was set for the single node", r.verb(), evictAfterFlag)
+		return fmt.Sprintf("an earlier %s with the same --reason has expired. Its own --%[2]s time for this node does not apply to the new %[1]s", r.verb(), evictAfterFlag)
 	}
 	return ""
 }

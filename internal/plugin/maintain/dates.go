@@ -62,7 +62,7 @@ func (d *dates) addDateFlags(cmd *cobra.Command) {
 	}
 	add(&d.notBefore, notBeforeFlag, "Do not cordon or drain the nodes before this time")
 	add(&d.evictAfter, evictAfterFlag, "Wait for jobs until this time, and then evict them")
-	add(&d.expires, expiresFlag, "Cancel the request if it has not started by this time (default: after 7d of waiting, counted from --not-before or --evict-after if given; freezes, pauses, holds and quarantines do not count)")
+	add(&d.expires, expiresFlag, "Cancel the request if it has not started by this time (default: after 7d of waiting, counted from --not-before or --evict-after if given; time during a freeze, a pause, a hold or a quarantine does not count toward the 7d)")
 }
 
 // dateField joins a flag and its field in a spec.

@@ -115,7 +115,7 @@ func (r *faultRelease) apply(ctx context.Context, t *tracker, user string) error
 		if patch := hoststatus.ReleasePatchWith(host, fleet.FaultReleaseNames(host, user)); patch != nil {
 			err := t.writer().Patch(ctx, host.DeepCopy(), client.RawPatch(types.MergePatchType, patch), operate.FieldOwner)
 			if apierrors.IsForbidden(err) {
-				t.s.Warnf("%s: marking the faults as repaired needs the role fettle-on-call, because Fettle verifies a repair only on a quarantined node", host.Name)
+				t.s.Warnf("%s: the node is not quarantined, so Fettle would mark its faults as repaired without verifying them. That needs the role fettle-on-call", host.Name)
 			}
 			if err != nil {
 				return fmt.Errorf("release the faults of node %s: %w", host.Name, err)
@@ -160,5 +160,5 @@ func (r *faultRelease) failure(hints advice.Hints) error {
 		first += " (and " + fleet.Count(more, "other fault") + ")"
 	}
 	command := hints.Plugin("reboot", r.toReboot, "--reason=clear a fault")
-	return session.Exit(session.ExitAttention, fmt.Errorf("the fault stays open, because %s. Reboot the node, then repeat the release. To reboot the node, run: %s", first, command))
+	return session.Exit(session.ExitAttention, fmt.Errorf("the fault stays open, because %s. If the part has been repaired, reboot the node and repeat the release. To reboot the node, run: %s", first, command))
 }

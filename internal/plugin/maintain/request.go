@@ -45,17 +45,19 @@ When the work starts:
   until the cordon is an hour old. This wait does not apply with --urgent, or if you name a single node.
 
 Running jobs:
-  A job is a pod that the FleetPolicy protects, or any other pod that is not part of a service. Other commands also
-  call jobs "protected pods". By default, Fettle cordons the node, waits until the jobs finish, and drains the node.
+  A job is a pod that runs until its work is done, such as a training run, or any pod that the FleetPolicy protects.
+  The pods of a Deployment, for example, are not jobs. Other commands also call jobs "protected pods". By default,
+  Fettle cordons the node, waits until the jobs finish, and drains the node.
     --when-idle    Fettle does not cordon the node until no job runs there. New jobs can start meanwhile.
     --evict-after  Fettle waits for the jobs until this time, and then evicts them. From this time on, the request
-                   goes before other planned work that is waiting for jobs.
+                   has priority over rollouts and other requests that are still waiting for jobs.
     --urgent       Fettle evicts the jobs without waiting, unless you also give --when-idle or --evict-after.
 
 Changing a request:
   To change a request that is waiting, repeat the command with the same --reason and the flags to change. Flags that
   you leave out keep their values. To remove a time, give the value "none". To remove --when-idle, give
-  --when-idle=false. --urgent removes --not-before, --evict-after and --when-idle, unless you give one of these three.
+  --when-idle=false. --urgent alone means now, and removes --not-before, --evict-after and --when-idle. If you give
+  one of these three flags with --urgent, the other two keep their values.
 
   A command for several nodes keeps any time that was set for a single node. Such a command also skips the nodes on
   which the same work with the same --reason has succeeded. To repeat the work on those nodes, give another --reason.
@@ -71,14 +73,15 @@ Output and exit codes:
 const technicianHelp = `
 
 If a node is on hold or quarantined, a technician may be working on the node. The request therefore waits until the
-node is released. If you name a single node, the request does not wait, and the node stays on hold or quarantined.`
+node is released. Only a new request that names a single node does not wait. The node then stays on hold or quarantined.`
 
 var (
 	reboot = requestVerb{
 		step:  fettlev1alpha1.MaintenanceStep{Reboot: &fettlev1alpha1.EmptyStep{}},
 		short: "Drain, reboot and verify nodes",
 		long: `Drain and reboot nodes. After the reboot, Fettle verifies that the node is as healthy as before, and uncordons the node.
-A node that is less healthy is quarantined: the node stays cordoned until you run "kubectl fettle release".` + technicianHelp,
+A node that is less healthy is quarantined: the node stays cordoned until a part is replaced, or until you run
+"kubectl fettle release".` + technicianHelp,
 		example: `  kubectl fettle reboot gpu-17 --reason=firmware --wait
   kubectl fettle reboot -l pool=training --reason=kernel --when-idle
   kubectl fettle reboot -l pool=training --reason=CVE-2027-1234 --urgent
@@ -92,7 +95,8 @@ A node that is less healthy is quarantined: the node stays cordoned until you ru
 "kubectl fettle release".
 
 To keep new pods off a node that may be faulty, name that single node and add --urgent, without --not-before or
---when-idle. Fettle then cordons the node without waiting for the budget (see below). The drain still waits.`,
+--when-idle. Fettle then cordons the node without waiting for the budget (see below). The drain still waits for the
+budget.`,
 		example: `  kubectl fettle hold gpu-17 --reason="replace DIMM B2" --urgent --wait
   kubectl fettle hold -l example.com/rack=r12 --reason=recabling --not-before="Thu 08:00" --evict-after="Thu 10:00"`,
 		effect: "drain %s, and keep the cordon until you run the release command", goal: onHold,

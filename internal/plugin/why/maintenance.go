@@ -95,7 +95,7 @@ func (e *nodeExplainer) actPassJobs(m *fettlev1alpha1.Maintenance) {
 		e.act("Wait for the protected pods, or stop their jobs", e.podsCommand())
 	}
 	if maintenance.FinishesJobs(m) {
-		e.act("The rule has finishJobs, so the repair waits without a time limit and evicts no sound job", "")
+		e.act("The rule has finishJobs, so the repair waits without a time limit and evicts no healthy job", "")
 		if m.Spec.PodNonInterruptLabels == nil && !e.JobSelector().Protects() {
 			e.act("It waits for all pods but services. To select the jobs, set podNonInterruptLabels", e.jobsCommand(m))
 		}

@@ -855,8 +855,9 @@ spec:
                           - version
                           type: object
                         probation:
-                          description: probation is the time after a repair in which
-                            the same rule starts one step higher. The default is 24h.
+                          description: |-
+                            probation is a time after a repair. If the same rule matches the node again within it, the new repair skips the step that was tried
+                            last time. The default is 24h.
                           maxLength: 32
                           type: string
                           x-kubernetes-validations:
@@ -1152,8 +1153,9 @@ spec:
                     - version
                     type: object
                   probation:
-                    description: probation is the time after a repair in which the
-                      same rule starts one step higher. The default is 24h.
+                    description: |-
+                      probation is a time after a repair. If the same rule matches the node again within it, the new repair skips the step that was tried
+                      last time. The default is 24h.
                     maxLength: 32
                     type: string
                     x-kubernetes-validations:
