@@ -197,7 +197,7 @@ func allowed(v reflect.Value, tag reflect.StructTag) string {
 		text = "a duration with a unit, e.g. 500ms, 30s or 2m"
 	case isText(v):
 		text = "a string"
-		if d, ok := v.Addr().Interface().(interface{ Allowed() string }); ok {
+		if d, ok := reflect.TypeAssert[interface{ Allowed() string }](v.Addr()); ok {
 			text = d.Allowed()
 		}
 	case v.Kind() == reflect.Bool:

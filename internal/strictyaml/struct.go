@@ -58,7 +58,7 @@ func (d *Decoder) validate(prefix string, v reflect.Value) {
 			d.validate(fmt.Sprintf("%s[%d]", join(prefix, f.key), j), f.value.Index(j))
 		}
 	}
-	if validator, ok := v.Addr().Interface().(Validator); ok {
+	if validator, ok := reflect.TypeAssert[Validator](v.Addr()); ok {
 		validator.Validate(func(problem, allowed string, keys ...string) {
 			// A field whose value was rejected still has its previous value. An error about that would be misleading.
 			if slices.ContainsFunc(keys, func(k string) bool { return d.isRejected(join(prefix, k)) }) {

@@ -259,10 +259,8 @@ func packagesOf(n NodeWright, p runner.Progress) []fettlev1alpha1.PackageProgres
 		ref := n.Work.Packages[r.Name].Image
 		out := fettlev1alpha1.PackageProgress{
 			Digest: p.Digest(r.Name, r.Version), Since: apiTime(p.Since(r.Name, r.Version)),
-			PackageStatus: v1alpha1.PackageStatus{
-				Name: r.Name, Version: r.Version, Image: ref.Repository, Stage: v1alpha1.Stage(r.Stage), State: v1alpha1.State(r.State),
-				Restarts: int32(r.Failures), InterruptPending: r.InterruptPending,
-			},
+			Name: r.Name, Version: r.Version, Image: ref.Repository, Stage: v1alpha1.Stage(r.Stage), State: v1alpha1.State(r.State),
+			Restarts: int32(r.Failures), InterruptPending: r.InterruptPending,
 		}
 		if ref.Version == r.Version {
 			out.ContainerSHA = ref.Digest

@@ -137,7 +137,7 @@ func (s *Sampler) sampleDevice(index int, sample *wire.Sample) {
 			return
 		}
 	}
-	sample.Unreached = append(sample.Unreached, wire.Unreached{Index: index, Failure: wire.Failure{Call: name, Code: code}})
+	sample.Unreached = append(sample.Unreached, wire.Unreached{Index: index, Call: name, Code: code})
 }
 
 // deviceReader fills in one device of a sample.
