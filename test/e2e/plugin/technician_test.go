@@ -57,5 +57,5 @@ func TestTechnicianOnlyReleasesWithVerification(t *testing.T) {
 
 	must.NoError(t, f.SetCheck(t.Context(), 0, fleet.Failure("kernel-log", "HardwareError")))
 	must.NoError(t, f.ClearCheck(t.Context(), 0, "kernel-log"))
-	expectCode(t, run("release", node, "-y"), 1, "only on a quarantined node", "fettle-on-call")
+	expectCode(t, run("release", node, "-y"), 1, "is not quarantined", "fettle-on-call")
 }
