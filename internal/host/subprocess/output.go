@@ -2,10 +2,12 @@ package subprocess
 
 import (
 	"bytes"
+	"errors"
 	"io"
 	"os"
 	"sync"
 	"sync/atomic"
+	"syscall"
 	"time"
 )
 
@@ -79,18 +81,39 @@ func (o *output) read(st *stream) {
 	buf := make([]byte, 4<<10)
 	for {
 		n, err := st.r.Read(buf)
-		visible := buf[:n]
-		if len(st.captured) == 0 {
-			visible = bytes.TrimLeft(visible, blank)
-		}
-		st.captured = append(st.captured, visible[:min(len(visible), st.limit-len(st.captured))]...)
+		st.capture(buf[:n])
 		if before := o.total.Add(int64(n)) - int64(n); before <= OutputLimit && before+int64(n) > OutputLimit {
 			close(o.flooded)
 		}
+		if errors.Is(err, os.ErrDeadlineExceeded) { // a leftover process holds the pipe open, or this goroutine was late
+			st.captureBuffered()
+		}
 		if err != nil {
-			return // io.EOF, or the deadline for a pipe that a leftover process holds open
+			return
 		}
 	}
+}
+
+func (st *stream) capture(data []byte) {
+	if len(st.captured) == 0 {
+		data = bytes.TrimLeft(data, blank)
+	}
+	st.captured = append(st.captured, data[:min(len(data), st.limit-len(st.captured))]...)
+}
+
+// captureBuffered reads what is already in the pipe, which Read does not do after its deadline. On an overloaded host, the deadline
+// can pass before the first Read runs.
+func (st *stream) captureBuffered() {
+	conn, err := st.r.SyscallConn()
+	if err != nil {
+		return
+	}
+	_ = conn.Control(func(fd uintptr) { // fails only if the pipe is closed
+		buf := make([]byte, st.limit)
+		if n, err := syscall.Read(int(fd), buf); err == nil { // the pipe does not block
+			st.capture(buf[:n])
+		}
+	})
 }
 
 // blank lists the characters that are trimmed from the start of the output.
