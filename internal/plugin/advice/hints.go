@@ -13,7 +13,7 @@ import (
 
 // Action is a next step for the operator.
 type Action struct {
-	// Purpose tells what the command does, or what to do if there is no command.
+	// Purpose describes what the command does, or what to do if there is no command.
 	Purpose string `json:"purpose"`
 	// Command is a line for a POSIX shell.
 	Command string `json:"command,omitempty"`

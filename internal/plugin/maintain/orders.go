@@ -168,9 +168,9 @@ type setting struct {
 	// key and value are for the API server.
 	key   string
 	value any
-	// fact tells the user what the value means, and short is the value alone. Both are empty if the field is unset.
+	// fact describes what the value means, and short is the value alone. Both are empty if the field is unset.
 	fact, short string
-	// removal tells the user that the field is no longer set.
+	// removal is the message that the field is no longer set.
 	removal string
 }
 
